@@ -1,12 +1,12 @@
 // A restore that does not fit on the disks leaves the cluster as it was.
 import { randomBytes } from "node:crypto";
-import { rmSync, statfsSync, writeFileSync } from "node:fs";
+import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { call } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
-import { cleanUp, smallDisk, startAgent, temporaryFolder } from "./agent-process.ts";
+import { cleanUp, konsul, smallDisk, startAgent, temporaryFolder } from "./agent-process.ts";
 import { put, site, untilPut, untilWhole } from "./site.ts";
 
 const MIB = 2 ** 20;
@@ -27,7 +27,9 @@ async function backupOf(value: (bytes: number) => Uint8Array) {
   return backup;
 }
 
-async function restore(url: string, body: Uint8Array) {
+/** Sends the backup in chunks, so that the server cannot know its size. */
+async function restore(url: string, backup: Uint8Array) {
+  const body = new Blob([backup]).stream().pipeThrough(new TransformStream());
   return (await fetch(`${url}/snapshot`, { method: "PUT", body, headers: { "X-Konsul-Forward": "true" } })).json();
 }
 
@@ -71,12 +73,23 @@ for (const [kind, value] of [
     },
   );
 
+test.if(requires("permission to mount"))("a file that is too large is rejected before the log grows", async () => {
+  const [file, disk] = [join(temporaryFolder(), "backup"), smallDisk("128m")];
+  writeFileSync(file, await backupOf(randomBytes));
+  const { url } = await startAgent([`--data-dir=${disk}`], RESERVE);
+  expect(await konsul(["snapshot", "restore", file, "--yes"], { url })).toMatchObject({
+    code: 1,
+    problems: expect.stringContaining("does not fit on the disks"),
+  });
+  expect(statSync(join(disk, "raft", "raft.db")).size).toBeLessThan(MIB);
+});
+
 test.if(requires("permission to mount"))("the disks of the majority decide, not that of the leader", async () => {
   const backup = await backupOf(randomBytes);
   const disks = [undefined, smallDisk("256m"), smallDisk("256m")];
   const { urls } = await startOn(disks);
   const frees = disks.slice(1).map((disk) => leave(disk, 40));
-  expect(await restore(urls[0], backup)).toMatchObject({ message: expect.stringContaining("short on n1, n2 after") });
+  expect(await restore(urls[0], backup)).toMatchObject({ message: expect.stringContaining("space on n1, n2.") });
   for (const url of urls) expect(await put(url, "after")).toBe(200);
   for (const free of frees) free();
   expect(await restore(urls[1], backup)).toMatchObject({ message: "Restored", keys: 192 });

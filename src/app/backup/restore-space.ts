@@ -42,10 +42,21 @@ export class RestoreSpace {
     this.#checkAtBytes = CHECK_GROWTH * this.#stagedBytes;
     // The log is kept from the older of two snapshots on. The rows' own size leaves space for the history's changes.
     const snapshotBytes = Math.min(this.#readBytes, this.#stagedBytes);
-    const names = await this.#disks.votersWithoutSpace(Math.max(2 * snapshotBytes, this.#stagedBytes));
-    if (names.length > 0)
-      throw noSpace(`Space ran short on ${names.join(", ")} after ${Math.ceil(this.#stagedBytes / MIB)} MiB of it`);
+    await requireSpace(this.#disks, Math.max(2 * snapshotBytes, this.#stagedBytes));
   }
+}
+
+/**
+ * Rejects a backup whose compressed size alone shows that it cannot fit, in the log and in two snapshots. That spares
+ * the log's file, which never shrinks. @throws ApiError
+ */
+export async function requireSpaceForBackup(disks: Disks, sizeBytes: number): Promise<void> {
+  if (sizeBytes >= MIB) await requireSpace(disks, 3 * sizeBytes);
+}
+
+async function requireSpace(disks: Disks, bytes: number): Promise<void> {
+  const names = await disks.votersWithoutSpace(bytes);
+  if (names.length > 0) throw noSpace(`There is too little space on ${names.join(", ")}`);
 }
 
 function noSpace(why: string): ApiError {

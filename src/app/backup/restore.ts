@@ -5,6 +5,7 @@ import { writeFailure } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
 import { BackupDamaged } from "./backup-format.ts";
 import { RestoreByRows, RestoreWriteFailed } from "./restore-by-rows.ts";
+import { requireSpaceForBackup } from "./restore-space.ts";
 import type { RestoredRows } from "./restored-rows.ts";
 
 /**
@@ -13,12 +14,13 @@ import type { RestoredRows } from "./restored-rows.ts";
  */
 export async function restore(
   context: Context,
-  { requestId, caller }: Pick<RequestContext, "requestId" | "caller">,
+  { requestId, caller, request }: Pick<RequestContext, "requestId" | "caller" | "request">,
   body: ReadableStream<Uint8Array> | null,
 ): Promise<Extract<RestoreResult, { kind: "restore-done" }> & Pick<RestoredRows, "leftOut" | "withoutSecret">> {
   if (body === null) throw damagedBackupError("there is no body");
   if (context.replica.takesOnlyDeletes())
     throw writeFailure({ kind: "refused", refusal: { kind: "disk-full", takesDeletes: true } });
+  await requireSpaceForBackup(context.replica, Number(request.headers.get("content-length")));
   const id = crypto.randomUUID();
   const confirm = (): void => caller.confirm();
   const byRows = new RestoreByRows({ ...context, confirm }, id);
