@@ -23,7 +23,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
   Lists: {
     edits: [
       cached(LISTS, "const cached = «this.#cached.get(request.key)»;"),
-      fault(LISTS, "=> «this.#fsm.hasChangedSince(scope, index)»);", "false"),
+      fault(
+        LISTS,
+        "=> «this.#fsm.hasChangedSince(scope, index)»);",
+        '!("prefix" in scope) && this.#fsm.hasChangedSince(scope, index)',
+      ),
     ],
     reads: ["GET /kv/?prefix=web/", "GET /kv/?readable&folders", "GET /services/", "GET /v1/session/list"],
     lags: /max_age=/,
@@ -175,7 +179,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
         "false",
       ),
     ],
-    reads: ["GET /metrics"],
+    reads: ["GET /metrics", "GET /cluster/attention"],
   },
   "Changes around an outage": {
     edits: [
