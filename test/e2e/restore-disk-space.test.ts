@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { shrinkHistoryOnFullDisk } from "../../src/agent/server/history/shrink-history.ts";
 import { call } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
@@ -96,15 +97,41 @@ test.if(requires("permission to mount"))("the disks of the majority decide, not 
   expect(await put(urls[1], "after")).toBe(200);
 });
 
-test.if(requires("permission to mount"))("a restore may fill a minority's disk, which keeps its history", async () => {
-  const backup = await backupOf(randomBytes);
-  const { urls, servers } = await startOn([undefined, undefined, smallDisk("56m")]);
-  await until("the history has both versions", async () => versionsOf(urls[2]), { equals: 2 });
-  expect(await restore(urls[0], backup)).toMatchObject({ message: "Restored", keys: 192 });
-  expect(await put(urls[0], "after")).toBe(200);
-  await untilLogged(servers[2], /The disk of .* is full/);
-  // Longer than the history's poll of the disk.
-  await Bun.sleep(5000);
-  expect(servers[2].log()).not.toContain("Deleted the history");
-  expect(await restore(urls[0], backup)).toMatchObject({ message: "Restored", keys: 192 });
-});
+test.if(requires("permission to mount"))(
+  "a restore may fill a minority's disk, and the next one works too",
+  async () => {
+    const backup = await backupOf(randomBytes);
+    const { urls, servers } = await startOn([undefined, undefined, smallDisk("56m")]);
+    expect(await restore(urls[0], backup)).toMatchObject({ message: "Restored", keys: 192 });
+    expect(await put(urls[0], "after")).toBe(200);
+    await untilLogged(servers[2], /The disk of .* is full/);
+    expect(await restore(urls[0], backup)).toMatchObject({ message: "Restored", keys: 192 });
+  },
+);
+
+for (const [when, restoreIs, agoMs, isQuorumFull, isShrunk] of [
+  ["during a restore", "running", 0, true, false],
+  ["after a restore that has filled only a minority's disks", "over", 0, false, false],
+  ["after a restore, if all writes are rejected", "over", 0, true, true],
+  ["five minutes after a restore's last part", "running", 300_000, false, true],
+] as const)
+  test.if(requires("permission to mount"))(`a full disk costs ${isShrunk ? "" : "no "}history ${when}`, async () => {
+    const dataDir = smallDisk("1m");
+    writeFileSync(join(dataDir, "history.db"), new Uint8Array(MIB / 2));
+    const polls = [];
+    let shrunk = false;
+    shrinkHistoryOnFullDisk({
+      clock: { now: () => 0, at: (_, poll) => void polls.push(poll) },
+      config: { dataDir, raft: { dataDir }, limits: { diskReserveBytes: MIB } },
+      replica: {
+        isDiskFull: () => true,
+        takesOnlyDeletes: () => isQuorumFull,
+        stagedAt: -agoMs,
+        fsm: { restoreProgress: () => (restoreIs === "running" ? { id: "a", parts: 1 } : undefined) },
+      },
+      history: { shrink: async () => void (shrunk = true) },
+    });
+    polls[0]();
+    await until("the poll has ended", () => polls.length, { equals: 2 });
+    expect(shrunk).toBe(isShrunk);
+  });
