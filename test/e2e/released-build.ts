@@ -12,6 +12,7 @@ export const RELEASES = [
   { version: "1.0.0", commit: "125db690" },
   { version: "1.1.0", commit: "2777507c" },
   { version: "2.0.0", commit: "1a9b56b1" },
+  { version: "2.1.0", commit: "c26c402a" },
 ] as const;
 
 /** A shallow clone has no history. */

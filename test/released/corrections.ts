@@ -91,6 +91,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "0.11.0": [],
   "1.0.0": [],
   "2.0.0": [],
+  "2.1.0": [],
 };
 
 /** The differences without a listed correction. */

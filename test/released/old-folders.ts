@@ -18,6 +18,8 @@ const LOCK_HOSTS = {
   behind: "127.0.26.4",
   unattended: "127.0.26.5",
   recovery: "127.0.26.6",
+  large: "127.0.26.7",
+  records: "127.0.26.8",
 };
 
 /** The addresses exist once on a machine, so another run of that file waits until the answer is stopped. */

@@ -24,7 +24,7 @@ export interface Release {
   /** From 0.3.0 on, servers have a history, etcd's API and client agents. The history expires a year after this day. */
   readonly recordedOn?: string;
   readonly folders: readonly OldFolder[];
-  /** From 0.5.0 on, except for 0.10.0 and 2.0.0, there is a cluster from `konsul init`, whose addresses end in the numbers after this one. */
+  /** From 0.5.0 on, except for 0.10.0, 2.0.0 and 2.1.0, there is a cluster from `konsul init`, whose addresses end in the numbers after this one. */
   readonly secureHost?: number;
 }
 
@@ -229,6 +229,19 @@ export const RELEASES: readonly Release[] = [
       { name: "one-raised", hasAcl: true },
       { name: "three-clean", host: 44 },
       { name: "with-machine", hasAcl: true, host: 54, hasClientAgent: true },
+    ],
+  },
+  {
+    version: "2.1.0",
+    commit: "c26c402a",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2027-01-08",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-raised", hasAcl: true },
+      { name: "three-clean", host: 84 },
+      { name: "with-machine", hasAcl: true, host: 94, hasClientAgent: true },
     ],
   },
 ];
