@@ -33,6 +33,7 @@ const EXCEPTIONS = {
     "storage/thread-priority",
     "telemetry/process-gauges",
   ],
+  pipes: ["check/run-program"],
   "/etc/resolv.conf, for which a failover must not queue behind other disks": ["transport/resolve"],
 };
 /** The commands that run an agent. */

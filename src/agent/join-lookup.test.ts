@@ -29,6 +29,13 @@ test.each([
   expect(await run(command)).toEqual(wanted);
 });
 
+test.if(requires("linux"))(
+  "a command can open /dev/stdout and /dev/stderr, and only the first lists addresses",
+  async () => {
+    expect(await run("echo looking > /dev/stderr && echo a > /dev/stdout")).toEqual(["a:7000"]);
+  },
+);
+
 test.if(requires("linux"))("an aborted command is killed with its children", async () => {
   const folder = mkdtempSync(join(tmpdir(), "konsul-join-"));
   const abort = new AbortController();

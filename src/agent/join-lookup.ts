@@ -1,6 +1,6 @@
-import { spawn } from "node:child_process";
 import { isIP } from "node:net";
 import { codeOf, err, messageOf, ok, type Result } from "../base/index.ts";
+import { runProgram } from "../check/index.ts";
 import type { JoinSource } from "../config/index.ts";
 import { parseHostPort, resolveService } from "../transport/index.ts";
 
@@ -60,40 +60,29 @@ async function querySrv(name: string): Promise<Result<readonly string[], string>
 
 /** Returns the words of the output. */
 async function runCommand(command: string, signal: AbortSignal): Promise<Result<readonly string[], string>> {
-  // In its own process group, so that the programs of a pipeline can be killed together.
-  const child = spawn("/bin/sh", ["-c", command], { detached: true, stdio: ["ignore", "pipe", "pipe"] });
-  const kill = (): void => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
-    } catch {
-      // The command has just exited.
-    }
-    // A program that has left the group may still hold the pipes.
-    child.stdout.destroy();
-    child.stderr.destroy();
-  };
-  let [out, problems] = ["", ""];
-  child.stdout.setEncoding("latin1").on("data", (text: string) => {
-    out += text;
-    if (out.length > OUTPUT_BYTES_MAX) kill();
-  });
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    problems = (problems + text).slice(-SHOWN_MAX);
-  });
-  signal.addEventListener("abort", kill);
-  process.on("exit", kill);
-  const failure = await new Promise<string | undefined>((resolve) => {
-    child.on("error", (cause) => resolve(`cannot run /bin/sh: ${cause.message}`));
-    child.on("close", (code, by) =>
-      resolve(code === 0 ? undefined : code === null ? `killed by ${by}` : `exit code ${code}`),
-    );
-  });
-  signal.removeEventListener("abort", kill);
-  process.off("exit", kill);
+  const tooLong = new AbortController();
+  const decoder = new TextDecoder();
+  let out = "";
+  let problems = "";
+  const failure = await runProgram(["/bin/sh", "-c", command], {
+    signal: AbortSignal.any([signal, tooLong.signal]),
+    onStdout: (part) => {
+      out += Buffer.from(part).toString("latin1");
+      if (out.length > OUTPUT_BYTES_MAX) tooLong.abort();
+    },
+    onStderr: (part) => {
+      problems = (problems + decoder.decode(part, { stream: true })).slice(-SHOWN_MAX);
+    },
+  }).then(failureOf, (cause: unknown) => `cannot run /bin/sh: ${messageOf(cause)}`);
   if (out.length > OUTPUT_BYTES_MAX) return err(`it prints more than ${OUTPUT_BYTES_MAX / 1024} KiB`);
   const words = out.split(/\s+/).filter((word) => word !== "");
   if (failure === undefined && words.length > 0) return ok(words);
   // A pipeline has the exit code of its last program, so only stderr may tell that an earlier one failed.
   const said = problems.replaceAll(/\s+/g, " ").trim();
   return err(`${failure ?? "it lists no address"}${said === "" ? "" : `: ${said}`}`);
+}
+
+function failureOf(end: number | string): string | undefined {
+  if (typeof end === "string") return `killed by ${end}`;
+  return end === 0 ? undefined : `exit code ${end}`;
 }
