@@ -53,6 +53,8 @@ const OF_CONSUL = /^(?:services?|checks?)$/i;
 /** The contents of `machine.services`. */
 export interface ServiceFiles {
   readonly texts: readonly (readonly [file: string, text: string])[];
+  /** Files without any text, as while a deploy writes them. They are not in `texts`. */
+  readonly empty: readonly string[];
   /** Files in its directories that have no known extension. */
   readonly ignored: readonly string[];
   /** Subdirectories that have service files while their directory has none, as after `cp -r` or `ln -s` onto it. */
@@ -66,16 +68,18 @@ export function readServiceFiles(paths: readonly string[]): ServiceFiles {
   const unreadable: string[] = [];
   const found = findConfigFiles(paths, false, (why) => unreadable.push(why), isVisible);
   const texts: (readonly [string, string])[] = [];
+  const empty: string[] = [];
   const files = serviceFilesIn(found);
   for (const file of files) {
     const text = readTextFile(file);
-    if (text.ok) texts.push([file, text.value]);
-    else unreadable.push(text.error);
+    if (!text.ok) unreadable.push(text.error);
+    else if (text.value.trim() === "") empty.push(file);
+    else texts.push([file, text.value]);
   }
   const ignored = found.skipped.filter((file) => !EXTENSION.test(file));
   const used = new Set(files.map((file) => dirname(file)));
   const misplaced = found.subdirectories.filter((one) => !used.has(dirname(one)) && hasServiceFile(one));
-  return { texts, ignored, misplaced, unreadable };
+  return { texts, empty, ignored, misplaced, unreadable };
 }
 
 function serviceFilesIn({ files, skipped }: FoundFiles): readonly string[] {
@@ -91,22 +95,26 @@ function isVisible(name: string): boolean {
   return !name.startsWith(".");
 }
 
-/** What the valid files declare. Files that conflict are all invalid. */
-export async function parseServiceFiles(files: ServiceFiles, options: DeclaringOptions): Promise<Declared> {
+/** What the valid files declare, and their names. Files that conflict are all invalid. */
+export async function parseServiceFiles(
+  files: ServiceFiles,
+  options: DeclaringOptions,
+): Promise<Declared & { readonly validFiles: readonly string[] }> {
   const problems = [...files.unreadable];
-  const parsed: (readonly Found[])[] = [];
+  const parsed = new Map<string, readonly Found[]>();
   for (const [file, text] of files.texts)
     await parseFile(file, text, options).then(
-      (found) => parsed.push(found),
+      (found) => parsed.set(file, found),
       (cause: unknown) => problems.push(messageOf(cause)),
     );
   const blamed = new Set<Found>();
-  const all = declaredBy(parsed.flat(), options, problems.length > 0, (why, culprits) => {
+  const all = declaredBy([...parsed.values()].flat(), options, problems.length > 0, (why, culprits) => {
     problems.push(why);
     for (const found of culprits) blamed.add(found);
   });
-  const valid = parsed.filter((found) => !found.some((one) => blamed.has(one)));
-  return { ...(blamed.size === 0 ? all : declaredBy(valid.flat(), options, true)), problems };
+  const valid = new Map([...parsed].filter(([, found]) => !found.some((one) => blamed.has(one))));
+  const declared = blamed.size === 0 ? all : declaredBy([...valid.values()].flat(), options, true);
+  return { ...declared, problems, validFiles: [...valid.keys()] };
 }
 
 /** HCL has Consul's format, YAML has Konsul's, and JSON has either. @throws SettingsError */

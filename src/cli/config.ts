@@ -64,31 +64,39 @@ function ignoredVariables(text: string): readonly Finding[] {
   );
 }
 
-async function checkFiles(
-  name: string,
-  config: Config,
-): Promise<{ readonly mistakes: readonly ConfigError[]; readonly warnings: readonly Finding[] }> {
+interface CheckedFiles {
+  readonly mistakes: readonly ConfigError[];
+  readonly warnings: readonly Finding[];
+}
+
+async function checkFiles(name: string, config: Config): Promise<CheckedFiles> {
   const { validateFiles } = await import("../agent/index.ts");
   const configFiles = name === "-" ? [] : [name];
   const { errors, warnings } = validateFiles(config, configFiles, Date.now());
+  const services = await checkServiceFiles(name, config);
   return {
     mistakes: [
       ...errors.map(({ source, message }) => ({ source: `${name}: ${source}`, message })),
-      ...(await serviceFileErrors(name, config)),
+      ...services.mistakes,
     ],
-    warnings: [...securityFindings(config, { isDev: false, configFiles }), ...warnings],
+    warnings: [...securityFindings(config, { isDev: false, configFiles }), ...warnings, ...services.warnings],
   };
 }
 
 /** Checks the files of `machine.services` that exist here. The configuration may be meant for another machine. */
-async function serviceFileErrors(name: string, config: Config): Promise<readonly ConfigError[]> {
+async function checkServiceFiles(name: string, config: Config): Promise<CheckedFiles> {
   const source = `${name}: machine.services`;
   const paths = config.machine.services.filter((path) => existsSync(path));
-  if (paths.length === 0) return [];
+  if (paths.length === 0) return { mistakes: [], warnings: [] };
   const { readServiceFiles, serviceFilesProblem } = await import("../agent/index.ts");
   const files = readServiceFiles(paths);
   for (const file of files.ignored) say.info(`${source}: ${file} is ignored, since it is not YAML, JSON or HCL`);
   for (const directory of files.misplaced) say.info(`${source}: ${directory} is ignored, since it is a subdirectory`);
   const message = await serviceFilesProblem(files, config);
-  return message === undefined ? [] : [{ source, message }];
+  const warnings = files.empty.map((file): Finding => ({
+    code: "empty_service_file",
+    setting: "machine.services",
+    message: `has the empty file ${file}, which keeps its former services: remove it to deregister them`,
+  }));
+  return { mistakes: message === undefined ? [] : [{ source, message }], warnings };
 }

@@ -93,3 +93,13 @@ for (const [command, ...formats] of READERS)
       }
     expect(wrong).toEqual([]);
   });
+
+test("config validate warns of an empty service file", async () => {
+  writeFileSync(join(directory, "empty.yaml"), "");
+  writeFileSync(
+    join(directory, "k.yaml"),
+    "client: true\nraft.join_addresses: [a:1]\nmachine.services: [empty.yaml]\n",
+  );
+  const { code, out, problems } = await konsul(["config", "validate", "k.yaml"], { cwd: directory });
+  expect([code, out + problems]).toEqual([0, expect.stringMatching(/empty file \S*empty\.yaml, which keeps/)]);
+});

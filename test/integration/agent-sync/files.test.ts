@@ -90,6 +90,26 @@ test.each(Object.keys(MISTAKES))("beside %s the valid files apply, and nothing i
   expect([ids(), world.troubles]).toEqual([["of-pay", "pay:1", "shop:2"], []]);
 });
 
+test.each(["", " \r\n"])("the empty file %j keeps its services, and the other files still apply", async (text) => {
+  const empty = Buffer.from(text);
+  const files = { "web.yaml": service("web", 1), "pay.json": { service: service("pay", 1) }, "never.hcl": empty };
+  using host = await begin({ ...files, "a.yaml": service("a", 1), "b.yaml": service("b", 1) });
+  const { world, put, reboot, ids } = host;
+  await world.call("PUT /v1/agent/service/maintenance/web?enable=true");
+  await put({ "web.yaml": { name: "web", prot: 2 } });
+  const before = ids();
+  expect(before).toEqual(expect.arrayContaining(["web:1", "pay:1", expect.stringContaining("maintenance")]));
+  await put({ "web.yaml": empty, "pay.json": empty, "a.yaml": undefined });
+  expect([ids(), world.troubles]).toEqual([before.filter((id) => id !== "a:1"), []]);
+  expect(world.log.join()).toMatch(/A service file is empty.*web\.yaml/);
+  await reboot();
+  await put({ "b.yaml": undefined, "pay.json": undefined });
+  expect(ids()).toEqual(before.filter((id) => id.includes("web")));
+  // A file that was removed has no former services.
+  await put({ "pay.json": empty, "web.yaml": Buffer.from("# none") });
+  expect(ids()).toEqual([]);
+});
+
 test("a service does not take the place of an invalid file's, whose native ID it shares", async () => {
   using host = await begin({ "a.yaml": service("a", 1, { id: "main" }), "b.yaml": service("b", 2, { id: "main" }) });
   await host.put({ "a.yaml": { name: "a", prot: 1 }, "b.yaml": service("b", 3, { id: "main" }) });
