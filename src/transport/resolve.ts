@@ -1,5 +1,5 @@
 import { getServers, setServers } from "node:dns";
-import { lookup, Resolver, resolveSrv } from "node:dns/promises";
+import { lookup, resolve4, resolve6, Resolver, resolveSrv } from "node:dns/promises";
 import { existsSync, readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { codeOf } from "../base/index.ts";
@@ -10,8 +10,10 @@ const SETTINGS = "/etc/resolv.conf";
 const HOSTS = "/etc/hosts";
 /** The longest wait for the system's lookup, from the start of `resolveName`. */
 const SYSTEM_MS_MAX = 500;
-/** The runtime takes these responses as final, where the system asks the next name server. */
-const NEXT_SERVER_CODES = new Set(["DNS_ESERVFAIL", "DNS_EREFUSED", "DNS_ENOTIMP"]);
+/** The runtime hands these names to the system, which has no cache, as they may be those of mDNS. */
+const LOCAL_NAME = /\.local\.?$/i;
+/** The runtime's cache responds within this time. */
+const CACHED_MS = 5;
 /** A name server that does not respond within this time counts as silent. */
 const SILENT_MS = 2000;
 
@@ -33,7 +35,7 @@ export async function resolveName(host: string, timeoutMs = Infinity): Promise<r
   followSettings();
   let cached: readonly string[];
   try {
-    cached = await askRuntime(host, endsAt - performance.now());
+    cached = await (LOCAL_NAME.test(host) ? askForLocalName : askRuntime)(host, endsAt - performance.now());
   } catch (cause) {
     return resolveAfterFailure(host, cause, endsAt - performance.now());
   }
@@ -47,21 +49,54 @@ export async function resolveName(host: string, timeoutMs = Infinity): Promise<r
  */
 async function askRuntime(host: string, waitMs: number): Promise<readonly string[]> {
   const both = Bun.dns.lookup(host);
-  const late = Promise.withResolvers<undefined>();
-  const timer = setTimeout(late.resolve, waitMs);
-  const inTime = await Promise.race([both, late.promise]).finally(() => clearTimeout(timer));
+  const inTime = await within(waitMs, both);
   if (inTime !== undefined) return addressesIn(inTime);
   const ipv4 = Bun.dns.lookup(host, { family: 4 }).catch(async () => both);
   return addressesIn(await Promise.race([both, ipv4]));
 }
 
+/**
+ * Asks DNS directly, so that the runtime caches the name. If that fails or takes time, the system is asked too, which
+ * knows the hosts file and mDNS. @throws the system's Error
+ */
+async function askForLocalName(host: string, waitMs: number): Promise<readonly string[]> {
+  const families = [resolve4(host), resolve6(host)];
+  const first = Promise.any(families);
+  const fromDns = async (): Promise<readonly string[]> => {
+    await first;
+    const found = await Promise.all(
+      families.map(async (one) =>
+        within(
+          waitMs,
+          one.catch(() => undefined),
+        ),
+      ),
+    );
+    return found.flatMap((addresses) => addresses ?? []);
+  };
+  if (
+    (await within(
+      CACHED_MS,
+      first.catch(() => undefined),
+    )) !== undefined
+  )
+    return fromDns();
+  const fromSystem = Bun.dns.lookup(host).then(addressesIn);
+  return Promise.any([fromDns(), fromSystem]).catch(async () => fromSystem);
+}
+
+/** The result, or undefined if it takes longer. */
+async function within<T>(ms: number, result: Promise<T>): Promise<T | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = setTimeout(late.resolve, ms);
+  return Promise.race([result, late.promise]).finally(() => clearTimeout(timer));
+}
+
 /** Asks the system for a name that the runtime could not resolve. @throws Error */
 async function resolveAfterFailure(host: string, cause: unknown, waitMs: number): Promise<readonly string[]> {
-  const code = codeOf(cause);
-  if (code === "DNS_ENOTFOUND") return addressesIn(await lookup(host, { all: true }));
-  // A slow failure would block a thread, which is worth it only if another name server may respond.
-  const isWorthAsking = waitMs > 0 || (NEXT_SERVER_CODES.has(code) && getServers().length > 1);
-  const addresses = isWorthAsking ? await unresolved.of(host, [], waitMs) : [];
+  if (codeOf(cause) === "DNS_ENOTFOUND") return addressesIn(await lookup(host, { all: true }));
+  // After a slow failure, the system's lookup would only block a thread.
+  const addresses = waitMs > 0 ? await unresolved.of(host, [], waitMs) : [];
   if (addresses.length === 0) throw cause;
   return addresses;
 }

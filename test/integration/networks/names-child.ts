@@ -3,13 +3,13 @@ import { resolveForCheck } from "../../../src/check/index.ts";
 import { startNameServer } from "../../name-server.ts";
 
 /** For each name server, its failure or "works". */
-const states = JSON.parse(process.argv[2]);
+const { states, domain } = JSON.parse(process.argv[2]);
 const names = new Map(Object.entries({ cached: "127.0.1.1", fresh: "127.0.1.2" }));
 const servers = await Promise.all(states.map(async (_, at) => startNameServer(`127.0.53.${at + 1}`, names)));
 
-const ours = async (name: string) => (await resolveForCheck(`${name}.test`).catch(() => [])).join();
+const ours = async (name: string) => (await resolveForCheck(`${name}.${domain}`).catch(() => [])).join();
 async function getent(name: string) {
-  const lines = await Bun.spawn(["getent", "--no-addrconfig", "ahosts", `${name}.test`]).stdout.text();
+  const lines = await Bun.spawn(["getent", "--no-addrconfig", "ahosts", `${name}.${domain}`]).stdout.text();
   return [...new Set(lines.match(/^\S+/gm))].join();
 }
 

@@ -25,14 +25,14 @@ const INVALID_LINES = [
   "<<<<<<< HEAD",
 ];
 
-async function expectAsSystem(sources: string, states: readonly string[], firstLine = "") {
+async function expectAsSystem(sources: string, states: readonly string[], { firstLine = "", domain = "test" } = {}) {
   const servers = states.map((_, at) => `nameserver 127.0.53.${at + 1}\n`).join("");
   const files = {
     "resolv.conf": `${firstLine}\n${servers}options timeout:1 attempts:1\n`,
     "nsswitch.conf": `hosts: ${sources}\n`,
-    hosts: "127.0.1.3 listed.test\n",
+    hosts: `127.0.1.3 listed.${domain}\n`,
   };
-  const { cached, konsul, system } = await runOnOwnHost("names-child.ts", files, states);
+  const { cached, konsul, system } = await runOnOwnHost("names-child.ts", files, { states, domain });
   expect({ cached, konsul }).toEqual({ cached: ["127.0.1.1", "127.0.1.1"], konsul: system });
   return system;
 }
@@ -44,6 +44,23 @@ describe.if(requires("permission to mount", "network namespaces", "getent"))("na
       await expectAsSystem(sources, states.split(", "));
     },
   );
+
+  test.concurrent.each(SERVERS.map((states) => states.join(", ")))(
+    "under .local, with name servers: %s",
+    async (states) => {
+      await expectAsSystem("files dns", states.split(", "), { domain: "corp.local" });
+    },
+  );
+
+  test("a name of the hosts file under .local does not wait for a silent name server", async () => {
+    // With these options, a wait for DNS would outlast the test.
+    const files = {
+      "resolv.conf": "nameserver 127.0.53.1\noptions timeout:30 attempts:5\n",
+      "nsswitch.conf": "hosts: files dns\n",
+      hosts: "127.0.1.3 listed.local\n",
+    };
+    expect(await runOnOwnHost("listed-child.ts", files, {})).toEqual(["127.0.1.3"]);
+  }, 60_000);
 
   test("a name that moves is followed, although other names hang at the second name server", async () => {
     const files = {
@@ -63,6 +80,6 @@ describe.if(requires("permission to mount", "network namespaces", "getent"))("na
   }, 60_000);
 
   test.concurrent.each(INVALID_LINES)("with the line %p in resolv.conf", async (line) => {
-    expect(await expectAsSystem("files dns", ["works"], line)).toEqual(["127.0.1.2", "127.0.1.3", ""]);
+    expect(await expectAsSystem("files dns", ["works"], { firstLine: line })).toEqual(["127.0.1.2", "127.0.1.3", ""]);
   });
 });
