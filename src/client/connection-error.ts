@@ -2,8 +2,8 @@ import { KonsulError } from "./errors.ts";
 
 /** The codes of Node.js and Bun for a connection that was never established, and Deno's words for it. */
 const NOT_CONNECTED =
-  /^(?:ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_AGAIN|E(?:HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT|EPROTO|ERR_SSL_WRONG_VERSION_NUMBER)$|CERT|VERIFY|ALTNAME|^Malformed_HTTP|^HPE_INVALID_CONSTANT$/;
-const NOT_CONNECTED_TEXT = /client error \(Connect\)|^bad port$/;
+  /^(?:ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_AGAIN|E(?:HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_PROXY_TUNNEL|EPROTO|ERR_SSL_WRONG_VERSION_NUMBER)$|CERT|VERIFY|ALTNAME|^Malformed_HTTP|^HPE_INVALID_CONSTANT$/;
+const NOT_CONNECTED_TEXT = /client error \(Connect\)|^bad port$|^Proxy response .* when HTTP Tunneling$/;
 /** The same for a certificate that either side rejects. */
 const TLS_FAILED = /CERT|VERIFY|ALTNAME|ALERT_UNKNOWN_CA/;
 const TLS_FAILED_TEXT = /invalid peer certificate|received fatal alert/;

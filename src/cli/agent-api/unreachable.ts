@@ -52,8 +52,9 @@ function interruptedMessage({ url, timeoutMs, hasBegun }: ConnectionError["failu
   return `The connection to ${origin} closed before the response was complete. ${advice}${hint}`;
 }
 
-function connectFailedMessage({ url }: ConnectionError["failure"], code: string): string {
+function connectFailedMessage({ url, cause }: ConnectionError["failure"], code: string): string {
   const { origin } = new URL(url);
+  if (code === "ERR_PROXY_TUNNEL") return `Cannot reach the agent at ${origin} (${shortReason(cause)})`;
   if (code === "EPROTO")
     return `The TLS handshake with ${origin} failed. This port has no TLS (--http-addr http://…), or the agent requires a client certificate (--client-cert, --client-key)`;
   if (/CERT|VERIFY|ALTNAME/.test(code))
@@ -79,6 +80,8 @@ export function shortReason(cause: unknown): string {
   if (cause instanceof CertificateRejected) return cause.message;
   if (cause.name === "TimeoutError") return "timed out";
   const code = codeOf(cause);
+  if (code === "ERR_PROXY_TUNNEL")
+    return `the proxy rejected the connection${"status" in cause ? ` with status ${String(cause.status)}` : ""}`;
   if (code === "EPROTO") return "it has no TLS on this port, or requires a client certificate";
   if (/CERT|VERIFY|ALTNAME/.test(code)) return `its certificate is not trusted: ${certificateReason(code)}`;
   return REASONS.get(code) ?? cause.message;

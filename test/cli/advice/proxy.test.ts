@@ -40,9 +40,10 @@ test.each([
   }
 });
 
-test("a write keeps its unknown outcome, and several agents get the advice too", async () => {
+test("a write that the proxy rejects has no unknown outcome, and several agents get the advice too", async () => {
   const { problems } = await run("konsul kv put a 1 --timeout 1s", AGENT, { https_proxy: REFUSING });
-  expect(problems).toMatch(new RegExp(`may or may not have happened.*${ADVICE}`));
+  expect(problems).toContain(`(the proxy rejected the connection with status 403). ${ADVICE}`);
+  expect(problems).not.toContain("may or may not");
   const several = await run("konsul kv get a", `${AGENT},https://other.invalid:1`, { https_proxy: DOWN });
   expect(several.problems).toContain(ADVICE);
 });
