@@ -143,8 +143,18 @@ async function failOver(
   return { kind: "unavailable", reason: `No healthy instance was found, and ${problems.join(", and ")}` };
 }
 
+/** Whether the query stores a token that does not exist or has expired, so that each execution is denied. */
+export function hasLostToken(context: QueryContext, query: QueryRow): boolean {
+  if (query.secretHash === "") return false;
+  const reader = storedReaderFor(context, query);
+  return "kind" in reader && reader.kind === "denied";
+}
+
 function readerFor(context: QueryContext, query: QueryRow, request: QueryRequest): QueryReader | QueryFailure {
-  if (query.secretHash === "") return request.reader();
+  return query.secretHash === "" ? request.reader() : storedReaderFor(context, query);
+}
+
+function storedReaderFor(context: QueryContext, query: QueryRow): QueryReader | QueryFailure {
   try {
     return storedReader(context, query.secretHash);
   } catch (cause) {

@@ -47,6 +47,19 @@ test("the side that has deleted a link token shows it", async () => {
   await link(east, west);
 });
 
+test("the status names a query whose token is gone, until the query has another", async () => {
+  const status = async () => (await run("cluster status")).out;
+  const createToken = async () => (await asAdmin(east, "PUT /v1/acl/token", {})).body;
+  const { AccessorID, SecretID } = await createToken();
+  const query = { Name: "rotated", Service: { Service: "web" } };
+  const { ID } = (await asAdmin(east, "POST /v1/query", { ...query, Token: SecretID })).body;
+  expect(await status()).not.toContain("rotated");
+  await asAdmin(east, `DELETE /v1/acl/token/${AccessorID}`);
+  expect(await status()).toMatch(/token does not exist or has expired.*queries: rotated/);
+  await asAdmin(east, `PUT /v1/query/${ID}`, { ...query, Token: (await createToken()).SecretID });
+  expect(await status()).not.toContain("rotated");
+});
+
 test("the status names queries with an unlinked target, and unlink those that use the link", async () => {
   const status = async () => JSON.parse((await run("cluster status --json")).out);
   await create("right", ["West", "east"]);

@@ -20,7 +20,8 @@ import { parameter } from "../../http/index.ts";
 import type { AttentionView, ListedItem } from "../insight/attention-item.ts";
 import { withBackupItems } from "../insight/backup-items.ts";
 import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
-import { withDatacenterItems, withFailoverItem } from "../insight/datacenter-items.ts";
+import { withDatacenterItems } from "../insight/datacenter-items.ts";
+import { withQueryItems } from "../insight/query-items.ts";
 import { datacenterViews, DATACENTERS_CACHE_MS } from "../insight/datacenter-view.ts";
 import { clockSkewItems } from "../insight/clock-skew-items.ts";
 import { clusterItems, ownTokenItems } from "../insight/cluster-items.ts";
@@ -112,7 +113,7 @@ async function attention(context: ServerContext, call: Call<typeof ATTENTION>): 
     backup === undefined ? secured : withBackupItems(secured, backup, labelOf),
     datacenters,
   );
-  const view = seesCluster ? withFailoverItem(context, call.caller, linked) : linked;
+  const view = seesCluster ? withQueryItems(context, call.caller, linked) : linked;
   const shortage = seesStatus ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({
