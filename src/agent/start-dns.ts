@@ -153,11 +153,10 @@ function preferredMeta({ config, logger }: DnsParts): readonly [key: string, val
 
 /** The longest matching pattern wins: a name, a prefix followed by a star, or a star alone. */
 function ttlBy(ttlMs: ZoneSettings["ttlMs"]): (service: string) => number {
-  const patterns = ttlMs.toSorted(([a], [b]) => b.length - a.length);
+  const exact = new Map(ttlMs);
+  const patterns = ttlMs.filter(([name]) => name.endsWith("*")).toSorted(([a], [b]) => b.length - a.length);
   return (service) => {
-    const found = patterns.find(([pattern]) =>
-      pattern.endsWith("*") ? service.startsWith(pattern.slice(0, -1)) : service === pattern,
-    );
-    return Math.floor((found?.[1] ?? 0) / 1000);
+    const found = exact.get(service) ?? patterns.find(([pattern]) => service.startsWith(pattern.slice(0, -1)))?.[1];
+    return Math.floor((found ?? 0) / 1000);
   };
 }

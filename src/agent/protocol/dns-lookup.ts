@@ -14,19 +14,41 @@ export const lookupFormat = record({
   digest: added(text(64)),
 });
 
-/** Its response. */
+const instancesFormat = record({
+  datacenter: text(),
+  instances: list(
+    record({ service: text(), node: text(), host: text(), hasAddressOfNode: flag, port: u16, weight: u16 }),
+  ),
+  hasOwnToken: flag,
+  ttlSeconds: optional(u32),
+  near: text(),
+  changeIndex: added(u53),
+  /** The `otherHost` of each instance, or nothing if none has one. Earlier releases read no further field in a row. */
+  otherHosts: added(list(text())),
+});
+
+type Instances = Omit<format.ValueOf<typeof instancesFormat>, "otherHosts" | "instances"> & {
+  readonly instances: readonly (format.ValueOf<typeof instancesFormat>["instances"][number] & {
+    readonly otherHost?: string | undefined;
+  })[];
+};
+
+const withOtherHosts: format.Format<Instances> = {
+  write: (out, found) => {
+    const all = found.instances.map(({ otherHost = "" }) => otherHost);
+    instancesFormat.write(out, all.some((host) => host !== "") ? { ...found, otherHosts: all } : found);
+  },
+  read: (from) => {
+    const { otherHosts, ...found } = instancesFormat.read(from);
+    if (otherHosts === undefined) return found;
+    return { ...found, instances: found.instances.map((one, at) => ({ ...one, otherHost: otherHosts[at] })) };
+  },
+};
+
+/** The response to the call `dns`. */
 export const foundFormat = union({
-  instances: record({
-    datacenter: text(),
-    instances: list(
-      record({ service: text(), node: text(), host: text(), hasAddressOfNode: flag, port: u16, weight: u16 }),
-    ),
-    hasOwnToken: flag,
-    ttlSeconds: optional(u32),
-    near: text(),
-    changeIndex: added(u53),
-  }),
-  node: record({ name: text(), host: text(), meta: list(pair(text(), text())) }),
+  instances: withOtherHosts,
+  node: record({ name: text(), host: text(), meta: list(pair(text(), text())), otherHost: added(text()) }),
   linked: record({ names: list(text()) }),
   empty: record({}),
   missing: record({}),

@@ -7,6 +7,20 @@ export function nodeHost({ kind, address, taggedAddresses }: NodeRow): string {
   return taggedAddresses.find(([tag, host]) => tag.startsWith("lan_") && isIP(host) !== 0)?.[1] ?? address;
 }
 
+/** The tagged address that gives a host with an IP address the other IP version. Empty if there is none. */
+export function otherHostOf(host: string, tagged: NodeRow["taggedAddresses"]): string {
+  const version = isIP(host);
+  if (version === 0) return "";
+  const other = version === 4 ? 6 : 4;
+  return tagged.find(([tag, address]) => tag === `lan_ipv${other}` && isIP(address) === other)?.[1] ?? "";
+}
+
+/** The addresses in answers for a node. */
+export function nodeHosts(node: NodeRow): { readonly host: string; readonly otherHost: string } {
+  const host = nodeHost(node);
+  return { host, otherHost: otherHostOf(host, node.taggedAddresses) };
+}
+
 /** 4 bytes of an IPv4 address or 16 of an IPv6 one; undefined: the text is a host name or empty. */
 export function addressBytes(text: string): Uint8Array | undefined {
   switch (isIP(text)) {

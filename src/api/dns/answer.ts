@@ -14,6 +14,8 @@ export interface Answer {
   readonly additional: Iterable<ResourceRecord>;
   /** The answers end with a CNAME to this name, whose records are still missing. */
   readonly alias?: Name;
+  /** The answer involved no random choice or order, so it may be cached until the catalog or the permissions change. */
+  readonly isFixed?: boolean;
 }
 
 /** An answer without records. */

@@ -1,6 +1,6 @@
 import { defaultPortOf } from "../../base/index.ts";
 import { registryScope, type PlacedInstance, type RegistryChange, type RegistryQueries } from "../../fsm/index.ts";
-import { addressBytes, addressLabel, nodeHost } from "./addresses.ts";
+import { addressBytes, addressLabel, nodeHost, otherHostOf } from "./addresses.ts";
 import { lower } from "./names.ts";
 
 /** A service instance that may be named in an answer. */
@@ -11,12 +11,18 @@ export interface Endpoint {
   readonly tags: readonly string[];
   readonly port: number;
   readonly weight: number;
-  /** Undefined: `host` is a host name, which the client has to look up. */
-  readonly address: Uint8Array | undefined;
+  /** That of `host`, and then that of `otherHost`. Empty: `host` is a name, which the client has to look up. */
+  readonly addresses: readonly EndpointAddress[];
+  readonly host: string;
+  /** The tagged address of the other IP version, or empty. */
+  readonly otherHost: string;
+  readonly hasAddressOfNode: boolean;
+}
+
+export interface EndpointAddress {
+  readonly bytes: Uint8Array;
   /** The address in hexadecimal digits. */
   readonly label: string;
-  readonly host: string;
-  readonly hasAddressOfNode: boolean;
 }
 
 /** The instances of one service, in any order: a reader may shuffle the lists. */
@@ -103,18 +109,26 @@ export class Endpoints {
 export function endpointOf({ instance, node, status }: PlacedInstance): Endpoint {
   const { service, tags, port, weights, address } = instance;
   const host = address === "" ? nodeHost(node) : address;
-  const bytes = addressBytes(host);
+  const tagged = instance.taggedAddresses.map(({ kind, address: one }) => [kind, one] as const);
+  const otherHost = otherHostOf(host, address === "" ? [...tagged, ...node.taggedAddresses] : tagged);
   return {
     service,
     node: node.name,
     tags: tags.map(lower),
     port: port === 0 ? defaultPortIn(instance.extra) : port,
     weight: status === "warning" ? weights.warning : weights.passing,
-    address: bytes,
-    label: bytes === undefined ? "" : addressLabel(bytes),
+    addresses: endpointAddresses(host, otherHost),
     host,
+    otherHost,
     hasAddressOfNode: address === "",
   };
+}
+
+export function endpointAddresses(...hosts: readonly string[]): readonly EndpointAddress[] {
+  return hosts.flatMap((host) => {
+    const bytes = addressBytes(host);
+    return bytes === undefined ? [] : [{ bytes, label: addressLabel(bytes) }];
+  });
 }
 
 /** Earlier releases stored port 0 for a registration that has only `Ports`. */

@@ -1,6 +1,5 @@
 import type { PlacedInstance } from "../../fsm/index.ts";
-import { addressBytes, addressLabel } from "./addresses.ts";
-import { endpointOf, type Endpoint } from "./endpoints.ts";
+import { endpointAddresses, endpointOf, type Endpoint } from "./endpoints.ts";
 import type { FoundInstance, FoundInstances } from "./lookups.ts";
 import { datacenterLabels, domainOf, splitPath } from "./name-path.ts";
 import { lower, NAME_BYTES_MAX, nameOf, textOf } from "./names.ts";
@@ -17,9 +16,10 @@ export function foundInstances(all: readonly PlacedInstance[]): readonly FoundIn
   const first = (Math.floor(Date.now() / 60_000) * INSTANCES_MAX) % all.length;
   const kept = all.length > INSTANCES_MAX ? [...all.slice(first), ...all].slice(0, INSTANCES_MAX) : all;
   return kept.map((placed) => {
-    const { service, node, host, hasAddressOfNode, port, weight } = endpointOf(placed);
+    const { service, node, host, otherHost, hasAddressOfNode, port, weight } = endpointOf(placed);
     const isNamed = hasAddressOfNode && Buffer.byteLength(node) <= NODE_BYTES_MAX;
-    return { service, node, host: foundHost(host), hasAddressOfNode: isNamed, port, weight: Math.min(weight, 0xffff) };
+    const place = { host: foundHost(host), hasAddressOfNode: isNamed, port, weight: Math.min(weight, 0xffff) };
+    return { service, node, ...place, ...(otherHost !== "" && { otherHost }) };
   });
 }
 
@@ -31,9 +31,9 @@ export function foundHost(host: string): string {
 /** The list may be put in another order. */
 export function endpointsOf({ instances, datacenter }: FoundInstances, domains: readonly Name[]): Endpoint[] {
   return instances.map((instance) => {
-    const address = addressBytes(instance.host);
+    const { otherHost = "" } = instance;
     const host = hostIn(instance.host, datacenter, domains);
-    return { ...instance, host, address, label: address === undefined ? "" : addressLabel(address), tags: [] };
+    return { ...instance, host, otherHost, addresses: endpointAddresses(instance.host, otherHost), tags: [] };
   });
 }
 

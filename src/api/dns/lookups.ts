@@ -16,6 +16,8 @@ export interface FoundInstance {
   readonly node: string;
   /** An IP address or a host name. */
   readonly host: string;
+  /** The tagged address of the other IP version, if there is one. */
+  readonly otherHost?: string | undefined;
   readonly hasAddressOfNode: boolean;
   readonly port: number;
   readonly weight: number;
@@ -40,6 +42,8 @@ export interface FoundNode {
   readonly kind: "node";
   readonly name: string;
   readonly host: string;
+  /** As that of an instance. */
+  readonly otherHost?: string | undefined;
   readonly meta: readonly (readonly [key: string, value: string])[];
 }
 

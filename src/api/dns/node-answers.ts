@@ -5,24 +5,24 @@ import { nameOf } from "./names.ts";
 import type { Query } from "./read-query.ts";
 import { TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 
-type Node = Pick<FoundNode, "host" | "meta">;
+type Node = Pick<FoundNode, "host" | "otherHost" | "meta">;
 
 /** Undefined: the node has no record of the wanted type. */
 export function answerNode(node: Node, { name, type }: Query): Answer | undefined {
   const { host } = node;
-  if (host !== "" && addressBytes(host) === undefined) return canonical(name, nameOf(host), 0);
+  if (host !== "" && addressBytes(host) === undefined) return { ...canonical(name, nameOf(host), 0), isFixed: true };
   const meta = type === TYPE.txt || type === TYPE.any ? node.meta : [];
-  const records = nodeRecords({ host, meta }, name).filter((record) => type === record.type || type === TYPE.any);
-  return records.length === 0 ? undefined : found(records);
+  const records = nodeRecords({ ...node, meta }, name).filter((record) => type === record.type || type === TYPE.any);
+  return records.length === 0 ? undefined : { ...found(records), isFixed: true };
 }
 
-/** The address of the node, and its metadata. */
+/** The addresses of the node, and its metadata. */
 export function nodeRecords(node: Node, name: Name): readonly ResourceRecord[] {
-  const address = addressBytes(node.host);
+  const addresses = [node.host, node.otherHost ?? ""].flatMap((host) => addressBytes(host) ?? []);
   // Entries whose key begins with rfc1035- are written without their key, the others as KEY=VALUE.
   const texts = node.meta.map(([key, value]) => (/^rfc1035-/i.test(key) ? value : `${key}=${value}`));
   const txt = texts.map((text): ResourceRecord => ({ name, ttlSeconds: 0, type: TYPE.txt, texts: pieces(text) }));
-  return address === undefined ? txt : [{ name, ttlSeconds: 0, ...addressData(address) }, ...txt];
+  return [...addresses.map((address) => ({ name, ttlSeconds: 0, ...addressData(address) })), ...txt];
 }
 
 /** A TXT string has at most 255 bytes. */

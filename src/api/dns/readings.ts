@@ -29,7 +29,7 @@ export function isProtocol(labels: Name): boolean {
   return labels.length === 1 && isUnderscored(labels);
 }
 
-function isRfc2782(labels: Name): boolean {
+export function isRfc2782(labels: Name): boolean {
   return labels.length > 1 && isUnderscored(labels);
 }
 

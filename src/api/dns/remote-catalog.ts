@@ -1,6 +1,6 @@
 import { isObject } from "../../base/index.ts";
 import type { NodeRow, PlacedInstance } from "../../fsm/index.ts";
-import { addressBytes, nodeHost } from "./addresses.ts";
+import { addressBytes, nodeHost, nodeHosts } from "./addresses.ts";
 import { foundHost, foundInstances } from "./found-endpoints.ts";
 import type { AgentLookup, Found, FoundInstances } from "./lookups.ts";
 import { lower, textOf } from "./names.ts";
@@ -111,7 +111,8 @@ export class RemoteCatalog {
       if (lower(node.name) === name && mayReadNode(node.name)) {
         let bytes = 0;
         const meta = node.meta.filter(([key, value]) => (bytes += 14 + key.length + value.length) <= META_BYTES_MAX);
-        return { kind: "node", name: node.name, host: foundHost(withHost(node).address), meta };
+        const { host, otherHost } = nodeHosts(withHost(node));
+        return { kind: "node", name: node.name, host: foundHost(host), ...(otherHost !== "" && { otherHost }), meta };
       }
     }
     const dotted = await this.#read(DOTTED_NODES);

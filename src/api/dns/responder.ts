@@ -1,12 +1,11 @@
 import { copyBytes, EMPTY_BYTES, TurnQueue, type Clock, type PortBudget } from "../../base/index.ts";
 import { OutputDenied } from "../../fsm/index.ts";
 import type { BoundCounter, BoundHistogram, Logger, Metrics } from "../../telemetry/index.ts";
-import { plain, type Answer } from "./answer.ts";
+import { found, plain, type Answer } from "./answer.ts";
 import { readLeadersAnswer, type DnsDetour } from "./detour.ts";
 import { rcodeOf, type Transport } from "./exchange.ts";
 import { resolveExternalAlias } from "./external-aliases.ts";
 import { ResponseRateLimit } from "./rate-limit.ts";
-import { u16 } from "./read-name.ts";
 import { readQuery, type Query } from "./read-query.ts";
 import { RCODE, TYPE } from "./record-types.ts";
 import { Recursors } from "./recursors.ts";
@@ -29,6 +28,8 @@ export interface ResponderOptions extends Omit<ZoneOptions, "wallMs" | "random">
   readonly logger: Logger;
 }
 
+/** The types for which the target of an external CNAME is resolved. */
+const ADDRESS_TYPES: ReadonlySet<number> = new Set([TYPE.a, TYPE.aaaa, TYPE.any]);
 const PLAIN_UDP_BYTES = 512;
 /** The most that fits into a packet of UDP and IPv4. */
 const UDP_BYTES_MAX = 65_507;
@@ -109,8 +110,9 @@ export class DnsResponder {
       return this.#writer.writeFailure(query);
     }
     const question = { query, bytes, transport, startedAt };
-    // An empty, truncated response makes the client use TCP, where addresses cannot be spoofed.
-    if (isOverLimit) return this.#write({ ...question, bytesMax: 0 }, plain(RCODE.noError));
+    // An empty, truncated response makes the client use TCP, where addresses cannot be spoofed. glibc discards an
+    // empty one that is neither authoritative nor recursive.
+    if (isOverLimit) return this.#write({ ...question, bytesMax: 0 }, found([]));
     const bytesMax = transport === "tcp" ? TCP_BYTES_MAX : udpBytesMax(query);
     const { detour } = this.#options;
     if (detour?.isDue() === true && this.#zone.covers(query))
@@ -155,12 +157,12 @@ export class DnsResponder {
     if (typeof answer === "function" || this.#hasExternalAlias(answer, query))
       return this.#answerLater({ ...question, bytes: EMPTY_BYTES }, answer);
     const written = this.#write(question, answer);
-    if (transport === "udp" && isFixed(written)) this.#known.keep(bytes, written);
+    if (transport === "udp" && answer.isFixed === true) this.#known.keep(bytes, written);
     return written;
   }
 
   #hasExternalAlias({ alias }: Answer, { type }: Query): boolean {
-    return alias !== undefined && type !== TYPE.cname && !this.#recursors.isEmpty;
+    return alias !== undefined && ADDRESS_TYPES.has(type) && !this.#recursors.isEmpty;
   }
 
   /** Never cached, since nothing tells when it changes. By then the query's bytes may belong to another query. */
@@ -219,10 +221,4 @@ export class DnsResponder {
 
 function udpBytesMax({ edns }: Query): number {
   return Math.min(UDP_BYTES_MAX, Math.max(PLAIN_UDP_BYTES, edns?.udpBytesMax ?? 0));
-}
-
-/** Whether it can be cached: one record has no order to shuffle, and without an SOA it contains no time. */
-function isFixed(answer: Uint8Array): boolean {
-  const isTruncated = (u16(answer, 2) & 0x0200) !== 0;
-  return u16(answer, 6) === 1 && u16(answer, 8) === 0 && !isTruncated;
 }

@@ -1,6 +1,6 @@
 import type { OutputGate } from "../../fsm/index.ts";
 import { addressData, canonical, found, type Answer } from "./answer.ts";
-import type { Endpoint } from "./endpoints.ts";
+import type { Endpoint, EndpointAddress } from "./endpoints.ts";
 import { isSameName, NAME_BYTES_MAX, nameOf } from "./names.ts";
 import { TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 import { shuffled } from "./shuffle.ts";
@@ -14,6 +14,8 @@ export interface RecordLimits {
 export interface ServiceQuestion {
   readonly name: Name;
   readonly type: number;
+  /** The name has the form `_NAME._TAG`. */
+  readonly isRfc2782: boolean;
   /** `DC.DOMAIN`, for names in the answer. */
   readonly home: Name;
   readonly ttlSeconds: number;
@@ -34,22 +36,26 @@ export function answerService(endpoints: Endpoint[], question: ServiceQuestion):
   const isThere = (isWanted: (one: Endpoint) => boolean): boolean =>
     endpoints.some((one) => isWanted(one) && mayRead(one));
   if (type === TYPE.srv) return isThere(({ host }) => host !== "") ? places(endpoints, question) : undefined;
-  if (isThere((one) => hasType(one, type))) return found(addresses(endpoints, question));
-  const named = endpoints.find((one) => one.host !== "" && mayRead(one));
-  if (named === undefined || isThere(({ address }) => address !== undefined)) return undefined;
+  if (isThere((one) => addressesOfType(one, type).length > 0))
+    return { ...found(addresses(endpoints, question)), isFixed: endpoints.length === 1 };
+  // A resolver that has cached a CNAME asks its target for the SRV records too.
+  if (question.isRfc2782 || isThere((one) => one.addresses.length > 0)) return undefined;
+  const named = Iterator.from(shuffled(endpoints, question.random)).find((one) => one.host !== "" && mayRead(one));
+  if (named === undefined) return undefined;
   question.gate.service(named.service);
   const alias = nameOf(named.host);
   // An instance whose address is the name of its own service is on its node.
   const target = isSameName(alias, name) ? nodeName(named.node, home) : alias;
-  return target.join(".").length > NAME_BYTES_MAX ? undefined : canonical(name, target, ttlSeconds);
+  if (target.join(".").length > NAME_BYTES_MAX) return undefined;
+  return { ...canonical(name, target, ttlSeconds), isFixed: endpoints.length === 1 };
 }
 
 export function nodeName(node: string, home: Name): Name {
   return [...nameOf(node), "node", ...home];
 }
 
-function hasType({ address }: Endpoint, type: number): boolean {
-  return address !== undefined && (type === TYPE.any || type === addressData(address).type);
+function addressesOfType({ addresses: all }: Endpoint, type: number): readonly EndpointAddress[] {
+  return type === TYPE.any ? all : all.filter(({ bytes }) => type === addressData(bytes).type);
 }
 
 function* addresses(
@@ -58,12 +64,13 @@ function* addresses(
 ): IterableIterator<ResourceRecord> {
   const seen = new Set<string>();
   for (const endpoint of shuffled(endpoints, random)) {
-    const { address, label } = endpoint;
-    if (address === undefined || seen.has(label) || !hasType(endpoint, type) || !mayRead(endpoint)) continue;
-    seen.add(label);
-    gate.service(endpoint.service);
-    yield { name, ttlSeconds, ...addressData(address) };
-    if (seen.size === recordLimits.addressesMax) return;
+    for (const { bytes, label } of addressesOfType(endpoint, type)) {
+      if (seen.has(label) || !mayRead(endpoint)) continue;
+      seen.add(label);
+      gate.service(endpoint.service);
+      yield { name, ttlSeconds, ...addressData(bytes) };
+      if (seen.size === recordLimits.addressesMax) return;
+    }
   }
 }
 
@@ -74,13 +81,13 @@ function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
   function* answers(): IterableIterator<ResourceRecord> {
     const seen = new Set<string>();
     for (const endpoint of shuffled(endpoints, random)) {
-      const { port, weight, address, host } = endpoint;
+      const { port, weight, host } = endpoint;
       const target = targetOf(endpoint, question);
       const key = target.join(".");
       if (host === "" || seen.has(`${key}:${port}`) || !mayRead(endpoint)) continue;
       seen.add(`${key}:${port}`);
       gate.service(endpoint.service);
-      targets.set(key, { target, address });
+      targets.set(key, { target, address: endpoint.addresses[0]?.bytes });
       yield { name, ttlSeconds, type: TYPE.srv, weight, port, target };
       if (seen.size === recordLimits.srvRecordsMax) return;
     }
@@ -91,13 +98,14 @@ function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
       else yield { name: target, ttlSeconds, ...addressData(address) };
     }
   }
-  return found(answers(), additional());
+  // The addresses of a host name may be a choice among another service's instances.
+  return { ...found(answers(), additional()), isFixed: endpoints.length === 1 && endpoints[0]?.addresses.length !== 0 };
 }
 
 function targetOf(
-  { address, label, host, node, hasAddressOfNode }: Endpoint,
+  { addresses: [address], host, node, hasAddressOfNode }: Endpoint,
   { home, mayNameNode }: ServiceQuestion,
 ): Name {
   if (address === undefined) return nameOf(host);
-  return hasAddressOfNode && mayNameNode?.(node) !== false ? nodeName(node, home) : [label, "addr", ...home];
+  return hasAddressOfNode && mayNameNode?.(node) !== false ? nodeName(node, home) : [address.label, "addr", ...home];
 }

@@ -300,6 +300,7 @@ describe("names of nodes and addresses", () => {
     kind: "server",
     service: { service: "consul", origin: "server" },
   });
+  register(fsm, { node: "dead", kind: "server", service: { service: "consul", origin: "server" }, status: "critical" });
   register(fsm, { node: "n5", nodeAddress: "10.0.0.5", service: { service: "web", address: "fd00::9" } });
   const zone = zoneOf(fsm);
 
@@ -317,7 +318,7 @@ describe("names of nodes and addresses", () => {
     expect(ask(zone, "9.9.9.9.in-addr.arpa", TYPE.ptr)).toEqual(["elsewhere"]);
   });
 
-  test("the domain has its servers and a start of authority", () => {
+  test("the domain has its healthy servers and a start of authority", () => {
     expect(ask(zone, "consul", TYPE.ns)).toEqual(["noError", "server-1.node.dc1.consul"]);
     expect(ask(zone, "konsul", TYPE.soa)).toEqual(["noError", "ns.konsul 5"]);
     expect(ask(zone, "example.com")).toEqual(["elsewhere"]);

@@ -1,6 +1,6 @@
 import { inTime, type Clock } from "../../base/index.ts";
 import { OutputGate, SERVERS, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
-import { addressText, labelAddress, nodeHost, reversedAddress } from "./addresses.ts";
+import { addressText, labelAddress, nodeHosts, reversedAddress } from "./addresses.ts";
 import { addressData, found, plain, type Answer } from "./answer.ts";
 import { DottedNames } from "./dotted-names.ts";
 import { Endpoints, type Endpoint } from "./endpoints.ts";
@@ -11,7 +11,7 @@ import { lower, nameOf, textOf } from "./names.ts";
 import { Nearby, type NearbyOptions } from "./nearby.ts";
 import { answerNode, nodeRecords } from "./node-answers.ts";
 import type { Query } from "./read-query.ts";
-import { isProtocol, readings } from "./readings.ts";
+import { isProtocol, isRfc2782, readings } from "./readings.ts";
 import { RCODE, TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 import { answerService, nodeName, type RecordLimits, type ServiceQuestion } from "./service-answers.ts";
 import { shuffled } from "./shuffle.ts";
@@ -55,6 +55,7 @@ interface ZoneQuestion {
   /** `DC.DOMAIN`, for names in the answer. */
   readonly home: Name;
   readonly query: Query;
+  readonly isRfc2782: boolean;
 }
 
 const SERVERS_NAMED_MAX = 7;
@@ -108,7 +109,11 @@ export class Zone {
     if (answer.alias === undefined || query.type === TYPE.cname) return answer;
     const next = count < ALIASES_MAX ? this.#find({ ...query, name: answer.alias }) : plain(RCODE.serverFailure);
     if (next === "elsewhere") return answer;
-    const joined = (rest: Answer): Answer => ({ ...rest, answers: both(answer.answers, rest.answers) });
+    const joined = (rest: Answer): Answer => ({
+      ...rest,
+      answers: both(answer.answers, rest.answers),
+      isFixed: answer.isFixed === true && rest.isFixed === true,
+    });
     return this.#follow(typeof next === "function" ? async () => joined(await next()) : joined(next), query, count + 1);
   }
 
@@ -122,10 +127,10 @@ export class Zone {
     // Without the catalog, reverse lookups still work for the addresses that the recursors know.
     if (!isReadable()) return domain === undefined && hasRecursors ? "elsewhere" : plain(RCODE.serverFailure);
     if (domain === undefined) return this.#reverse(labels, query);
-    const question = this.#questionOf(query, domain.length);
     const path = labels.slice(0, labels.length - domain.length);
-    if (path.length === 0) return this.#apex(question);
     const split = splitPath(path, lower(this.#options.datacenter()));
+    const question = this.#questionOf(query, domain.length, split?.labels ?? []);
+    if (path.length === 0) return this.#apex(question);
     if (split === undefined) return this.#missing(question);
     if (split.datacenter !== undefined) return this.#lookUp(split, question);
     const { kind, labels: rest } = split;
@@ -137,9 +142,9 @@ export class Zone {
     return this.#service(rest, question);
   }
 
-  #questionOf(query: Query, domainLabels: number): ZoneQuestion {
+  #questionOf(query: Query, domainLabels: number, labels: Name): ZoneQuestion {
     const domain = query.name.slice(query.name.length - domainLabels);
-    return { query, domain, home: [this.#options.datacenter(), ...domain] };
+    return { query, domain, home: [this.#options.datacenter(), ...domain], isRfc2782: isRfc2782(labels) };
   }
 
   /** A prepared query, or a name in a linked datacenter. */
@@ -163,7 +168,7 @@ export class Zone {
     if (result.kind === "missing") return this.#missing(question);
     if (result.kind !== "node") return plain(RCODE.serverFailure);
     if (!mayReadNode(result.name)) return this.#missing(question);
-    const node = { host: hostIn(result.host, datacenter, domains), meta: result.meta };
+    const node = { ...result, host: hostIn(result.host, datacenter, domains) };
     return answerNode(node, question.query) ?? this.#empty(question);
   }
 
@@ -244,10 +249,19 @@ export class Zone {
     const mayRead = (one: Endpoint): boolean => this.#mayRead(one);
     const { name, type } = query;
     const gate = this.#options.gate();
-    return (
-      answerService(endpoints, { name, type, home, mayRead, gate, addressesOf, random, recordLimits, ...given }) ??
-      this.#empty(question)
-    );
+    const asked = {
+      name,
+      type,
+      home,
+      isRfc2782: question.isRfc2782,
+      mayRead,
+      gate,
+      addressesOf,
+      random,
+      recordLimits,
+      ...given,
+    };
+    return answerService(endpoints, asked) ?? this.#empty(question);
   }
 
   #node(name: string, question: ZoneQuestion): Answer {
@@ -255,7 +269,7 @@ export class Zone {
     const node = registry.node(name);
     if (node === undefined || !mayReadNode(node.name))
       return this.#nodes.hasBelow(name, mayReadNode) ? this.#empty(question) : this.#missing(question);
-    return answerNode({ host: nodeHost(node), meta: node.meta }, question.query) ?? this.#empty(question);
+    return answerNode({ ...nodeHosts(node), meta: node.meta }, question.query) ?? this.#empty(question);
   }
 
   #address(labels: readonly string[], question: ZoneQuestion): Answer {
@@ -263,7 +277,7 @@ export class Zone {
     if (address === undefined) return this.#missing(question);
     const data = addressData(address);
     return question.query.type === data.type || question.query.type === TYPE.any
-      ? found([{ name: question.query.name, ttlSeconds: 0, ...data }])
+      ? { ...found([{ name: question.query.name, ttlSeconds: 0, ...data }]), isFixed: true }
       : this.#empty(question);
   }
 
@@ -276,13 +290,15 @@ export class Zone {
     const { registry, mayReadNode, random } = this.#options;
     const servers = registry
       .instancesOf(SERVERS)
-      .filter(({ instance, node }) => instance.origin === "server" && mayReadNode(node.name));
+      .filter(
+        ({ instance, node, status }) => instance.origin === "server" && status !== "critical" && mayReadNode(node.name),
+      );
     const named = [...shuffled([...servers], random)]
       .slice(0, SERVERS_NAMED_MAX)
       .map(({ node }) => ({ node, target: nodeName(node.name, question.home) }));
     const answers = named.map(({ target }): ResourceRecord => ({ name, ttlSeconds: 0, type: TYPE.ns, target }));
     if (type === TYPE.ns && answers.length === 0) return this.#empty(question);
-    const additional = named.flatMap(({ node, target }) => nodeRecords({ host: nodeHost(node), meta: [] }, target));
+    const additional = named.flatMap(({ node, target }) => nodeRecords({ ...nodeHosts(node), meta: [] }, target));
     return found(type === TYPE.any ? [soa, ...answers] : answers, additional);
   }
 
@@ -304,7 +320,7 @@ export class Zone {
         ? nodeName(node?.name ?? "", home)
         : [...nameOf(gate().service(service)), "service", ...home];
     return query.type === TYPE.ptr || query.type === TYPE.any
-      ? found([{ name: query.name, ttlSeconds: 0, type: TYPE.ptr, target }])
+      ? { ...found([{ name: query.name, ttlSeconds: 0, type: TYPE.ptr, target }]), isFixed: true }
       : { ...plain(RCODE.noError), isAuthoritative: true };
   }
 

@@ -110,9 +110,9 @@ describe.if(requires("unbound", "dig"))("unbound", () => {
   local-zone: "consul" nodefault
 remote-control:
   control-enable: no
-stub-zone:
+forward-zone:
   name: "consul"
-  stub-addr: 127.0.0.1@${dnsPorts[1]}
+  forward-addr: 127.0.0.1@${dnsPorts[1]}
 `;
     writeFileSync(file, settings);
     tracked(Bun.spawn(["unbound", "-d", "-c", file], { stderr: "ignore" }));
