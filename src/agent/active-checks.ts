@@ -5,6 +5,7 @@ import {
   createProbe,
   refuseCheck,
   validateTarget,
+  type AgentTls,
   type CheckRunnerOptions,
   type Probe,
   type ScriptRules,
@@ -29,6 +30,8 @@ export interface ActiveChecksOptions {
   /** The name of this agent's node in the catalog. */
   readonly ownNode: () => string;
   readonly otherNodes?: CheckRunnerOptions["otherNodes"];
+  /** What checks use in a TLS handshake. Undefined without `checks.agent_tls`. */
+  readonly agentTls: () => AgentTls | undefined;
 }
 
 /** Runs health checks, as far as the current configuration allows. */
@@ -73,7 +76,7 @@ export class ActiveChecks {
     const { checks, isClient } = this.#options.config;
     const allow = isClient ? [...localNetworks(), ...checks.allow] : checks.allow;
     this.#networks = new AllowedNetworks(allow.flatMap((text) => parseNetwork(text) ?? []));
-    this.#probe = createProbe({ networks: this.#networks, ...this.#scriptRules });
+    this.#probe = createProbe({ networks: this.#networks, agentTls: this.#options.agentTls, ...this.#scriptRules });
   }
 
   /** Why a check would not be run; undefined: it would. */

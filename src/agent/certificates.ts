@@ -20,6 +20,8 @@ export interface CertificateFiles {
   readonly peer: TlsFiles | undefined;
   /** With `etcd.client_auth`. Otherwise that port has those of the HTTP port. */
   readonly etcd: TlsFiles | undefined;
+  /** With `checks.agent_tls`: those of the peer port, or the files of `raft.tls` if that port does not use them. */
+  readonly checks: TlsFiles | undefined;
   /** Undefined: this agent signs nothing. */
   readonly auto: AutoTls | undefined;
 }
@@ -30,16 +32,19 @@ export interface TlsPort extends Pick<TlsFilesOptions, "use" | "uses" | "paths" 
 }
 
 export function tlsPorts(config: Config): readonly TlsPort[] {
-  const { tls, raft, etcd, isClient } = config;
+  const { tls, raft, etcd, checks, isClient } = config;
   const http: TlsPort = { key: "tls", use: "http", paths: tls, uses: ["serverAuth"] };
   // Servers dial and accept. A client agent only dials.
   const uses = isClient ? (["clientAuth"] as const) : (["serverAuth", "clientAuth"] as const);
   const requiredName = (): string => (isClient || !raft.tls.isNameChecked ? "" : raft.tls.peerName);
   const peer: TlsPort = { key: "raft.tls", use: "peer", paths: raft.tls, uses, requiredName };
+  const hasPeerTls = raft.tls.isEnabled && (raft.isEnabled || isClient);
+  const ofChecks: TlsPort = { key: "raft.tls", use: "checks", paths: raft.tls, uses: ["clientAuth"] };
   return [
     ...(tls.isEnabled ? [http] : []),
     ...(etcd.clientAuth === "inherit" ? [] : [etcdPort(config)]),
-    ...(raft.tls.isEnabled && (raft.isEnabled || isClient) ? [peer] : []),
+    ...(hasPeerTls ? [peer] : []),
+    ...(checks.usesAgentTls && !hasPeerTls ? [ofChecks] : []),
   ];
 }
 
@@ -69,30 +74,33 @@ export async function openTlsFiles(options: AutoTlsOptions): Promise<Result<Cert
   const auto = signs ? await AutoTls.start(options) : undefined;
   const opened = new Map<TlsPort["use"], TlsFiles>();
   for (const port of tlsPorts(config)) {
-    const automatic = autoTls.isEnabled ? (): TlsMaterial => automaticMaterial(config, port.use, auto) : undefined;
+    const mayLackFiles = autoTls.isEnabled || port.use === "checks";
+    const automatic = mayLackFiles ? (): TlsMaterial => automaticMaterial(config, port.use, auto) : undefined;
     const files = TlsFiles.open({ ...port, automatic, clock, logger, metrics });
     if (!files.ok) return files;
     opened.set(port.use, files.value);
     auto?.onChange(() => void files.value.reload());
   }
-  return ok({ metrics, http: opened.get("http"), peer: opened.get("peer"), etcd: opened.get("etcd"), auto });
+  const peer = opened.get("peer");
+  const checks = config.checks.usesAgentTls ? (peer ?? opened.get("checks")) : undefined;
+  return ok({ metrics, http: opened.get("http"), peer, etcd: opened.get("etcd"), checks, auto });
 }
 
 /** The cluster's CA never admits a client to the API, and a client agent gets its peer certificate from a server. */
 function automaticMaterial({ autoTls, isClient }: Config, use: TlsPort["use"], auto: AutoTls | undefined): TlsMaterial {
   if (auto === undefined || (isClient && use === "peer"))
     return { ca: use === "peer" ? autoTls.ca : "", cert: "", key: "" };
-  if (use !== "peer") return { ca: "", ...auto.own };
+  if (use === "http" || use === "etcd") return { ca: "", ...auto.own };
   return { ca: autoTls.caKey === "" ? `${autoTls.ca}\n${auto.authority.root.toString()}` : autoTls.ca, ...auto.own };
 }
 
-export async function reloadCertificates({ http, peer, etcd, auto }: CertificateFiles): Promise<void> {
+export async function reloadCertificates({ http, peer, etcd, checks, auto }: CertificateFiles): Promise<void> {
   auto?.renewIfDue();
-  await Promise.all([http?.reload(), peer?.reload(), etcd?.reload()]);
+  await Promise.all([http?.reload(), (peer ?? checks)?.reload(), etcd?.reload()]);
 }
 
-export function stopCertificates({ http, peer, etcd, auto }: CertificateFiles): void {
-  for (const part of [http, peer, etcd, auto]) part?.stop();
+export function stopCertificates({ http, peer, etcd, checks, auto }: CertificateFiles): void {
+  for (const part of [http, peer ?? checks, etcd, auto]) part?.stop();
 }
 
 export function certificateEnds({ http, peer, etcd }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {

@@ -21,7 +21,7 @@ export interface TlsMaterial {
 }
 
 export interface TlsFilesOptions {
-  readonly use: "peer" | "http" | "etcd";
+  readonly use: "peer" | "http" | "etcd" | "checks";
   /** The extended key usages that peers require. */
   readonly uses: readonly CertificateUse[];
   /** The name that peers require in the certificate. Empty or missing if there is none. */

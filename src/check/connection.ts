@@ -1,8 +1,10 @@
+import { once } from "node:events";
 import { createConnection, isIP, type Socket } from "node:net";
-import { connect as connectTls } from "node:tls";
+import { connect as connectTls, type ConnectionOptions, type TLSSocket } from "node:tls";
 import { connect, type ClientHttp2Session } from "node:http2";
+import { ANY_ANCHOR } from "../base/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
-import { dial, type DialOptions } from "./dial.ts";
+import { dial, NotAllowed, type AgentTls, type DialOptions } from "./dial.ts";
 
 export interface ConnectionTarget {
   readonly host: string;
@@ -19,36 +21,63 @@ export interface Connection {
 }
 
 /**
- * Connects to one of the host's allowed addresses, runs `talk`, and closes the connection. A timeout closes it too.
- * @throws Error
+ * Connects to one of the host's allowed addresses, runs `talk`, and closes the connection. The handshake and `talk` run
+ * once, and have all the time that is left. A timeout closes the connection too. @throws Error
  */
 export async function withConnection<Result>(
-  { host, port, usesTls, protocols }: ConnectionTarget,
+  target: ConnectionTarget,
   { definition, dialOptions }: { readonly definition: CheckDefinition; readonly dialOptions: DialOptions },
   talk: (connection: Connection) => Promise<Result>,
 ): Promise<Result> {
-  const { tlsServerName, skipsTlsVerify } = definition;
+  const { signal, agentTls } = dialOptions;
+  if (target.usesTls && agentTls?.isAwaited === true)
+    throw new NotAllowed("this agent has no certificate from a server yet");
+  const plain = await dial(target.host, dialOptions, async (host, own) => connectTo(host, target.port, own));
+  let secure: TLSSocket | undefined;
+  signal.addEventListener("abort", () => (secure ?? plain).destroy(new Error("no answer in time")), { once: true });
+  try {
+    signal.throwIfAborted();
+    if (target.usesTls) {
+      secure = connectTls({ socket: plain, ...tlsOptions(target, definition, agentTls) });
+      await handshakeOf(secure);
+    }
+    return await talk({ socket: secure ?? plain, isHttp2: secure?.alpnProtocol === "h2" });
+  } finally {
+    secure?.destroy();
+    plain.destroy();
+  }
+}
+
+async function connectTo(host: string, port: number, signal: AbortSignal): Promise<Socket> {
+  // An error may come while nobody listens.
+  const socket = createConnection({ host, port }).on("error", () => undefined);
+  // Otherwise the kernel would retry for minutes, and keep the descriptor.
+  signal.addEventListener("abort", () => socket.destroy());
+  await once(socket, "connect", { signal });
+  return socket;
+}
+
+function tlsOptions(
+  { host, protocols }: ConnectionTarget,
+  { tlsServerName, skipsTlsVerify }: CheckDefinition,
+  { ca, cert, key }: AgentTls = { ca: "", cert: "", key: "" },
+): ConnectionOptions {
   const name = tlsServerName === "" ? host : tlsServerName;
-  const tls = {
-    ...(isIP(name) === 0 ? { servername: name } : {}),
-    ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
+  return {
+    host: name,
+    ...(isIP(name) === 0 && { servername: name }),
+    ...(protocols !== undefined && { ALPNProtocols: [...protocols] }),
+    ...(ca !== "" && { ca, ...ANY_ANCHOR }),
+    ...(cert !== "" && { cert, key }),
     rejectUnauthorized: !skipsTlsVerify,
   };
-  return dial(host, dialOptions, async (address, signal) => {
-    const secure = usesTls ? connectTls({ host: address, port, ...tls }) : undefined;
-    const socket = secure ?? createConnection({ host: address, port });
-    signal.addEventListener("abort", () => socket.destroy(new Error("no answer in time")), { once: true });
-    try {
-      await new Promise<void>((resolve, reject) => {
-        socket.once(usesTls ? "secureConnect" : "connect", () => resolve());
-        socket.on("error", reject);
-        socket.once("close", () => reject(closedEarly()));
-      });
-      return await talk({ socket, isHttp2: secure?.alpnProtocol === "h2" });
-    } finally {
-      // Otherwise the kernel would retry for minutes, and keep the descriptor.
-      socket.destroy();
-    }
+}
+
+async function handshakeOf(socket: TLSSocket): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
+    socket.once("secureConnect", resolve);
+    socket.on("error", reject);
+    socket.once("close", () => reject(closedEarly()));
   });
 }
 

@@ -109,6 +109,14 @@ describe("a check that runs once", () => {
     });
   });
 
+  test("with TLS is not run while the agent waits for its certificate", async () => {
+    const networks = new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]);
+    const agentTls = () => ({ ca: "", cert: "", key: "", isAwaited: true });
+    const waiting = createProbe({ networks, runsScripts: false, agentTls });
+    expect(await waiting(check("http", `https://127.0.0.1:${server.port}/fine`))).toMatchObject({ status: "not-run" });
+    expect(await waiting(check("http", `${url}/fine`))).toMatchObject({ status: "passing" });
+  });
+
   test("tries all allowed addresses of a name, and none of the others", async () => {
     const touched: string[] = [];
     const listen = (hostname: string, port = 0) =>

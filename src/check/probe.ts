@@ -3,7 +3,7 @@ import { devNull } from "node:os";
 import { codeOf, firstBytes } from "../base/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
 import type { AllowedNetworks } from "./allowed-networks.ts";
-import { NotAllowed, reasonOf, resolveForCheck, type Resolve } from "./dial.ts";
+import { NotAllowed, reasonOf, resolveForCheck, type AgentTls, type Resolve } from "./dial.ts";
 import type { ProbeResult } from "./probe-result.ts";
 import { mayRunScript, type ScriptRules } from "./target.ts";
 
@@ -22,9 +22,11 @@ export type Probe = (check: CheckDefinition) => Promise<ProbeResult | NotRun>;
 export interface ProbeOptions extends ScriptRules {
   readonly networks: AllowedNetworks;
   readonly resolve?: Resolve;
+  /** The present certificates, with `checks.agent_tls`. */
+  readonly agentTls?: () => AgentTls | undefined;
 }
 
-export function createProbe({ networks, resolve = resolveForCheck, ...scripts }: ProbeOptions): Probe {
+export function createProbe({ networks, resolve = resolveForCheck, agentTls, ...scripts }: ProbeOptions): Probe {
   return async (check) => {
     const { timeoutMs, outputBytesMax } = check;
     // Before the timeout begins.
@@ -41,7 +43,7 @@ export function createProbe({ networks, resolve = resolveForCheck, ...scripts }:
           throw new NotAllowed("checks.scripts is off on this server");
         if (check.kind !== "script" && !networks.isAny)
           throw new NotAllowed("checks.allow names no network on this server");
-        return probeByKind(check, { resolve, networks, signal, timeoutMs });
+        return probeByKind(check, { resolve, networks, signal, timeoutMs, agentTls: agentTls?.() });
       };
       const { status, output } = await Promise.race([run(), late]);
       return { status, output: bounded(output, outputBytesMax) };

@@ -31,7 +31,9 @@ export async function probeUdp(definition: CheckDefinition, dialOptions: DialOpt
         socket.on("error", reject);
         socket.once("message", () => resolve("answered"));
         signal.addEventListener("abort", () => reject(new Error("no answer in time")), { once: true });
-        socket.connect(port, address, () => socket.send("health check"));
+        socket.connect(port, address, (failure?: Error) =>
+          failure === undefined ? socket.send("health check") : reject(failure),
+        );
       });
       return { status: "passing", output: `UDP ${definition.target}: ${answer}` };
     } finally {

@@ -150,6 +150,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "autopilot.server_stabilization_time": "1s",
   "autopilot.redundancy_zones": "true",
   "autopilot.upgrade_migration": "false",
+  "checks.agent_tls": "true",
   "checks.allow": "10.0.0.0/8",
   "http.cors_origins": "*",
   "http.rate_limit": "1",
@@ -213,6 +214,7 @@ const OF_CLIENT = { KONSUL_CLIENT: "true", KONSUL_RAFT_JOIN_ADDRESSES: "a:1" };
 const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   ...inSection("tls.", { KONSUL_TLS_ENABLED: "false" }),
   ...inSection("raft.tls.", { KONSUL_RAFT_TLS_ENABLED: "false" }),
+  "checks.agent_tls": { KONSUL_RAFT_TLS_ENABLED: "false", KONSUL_RAFT_TLS_CA_FILE: "ca.pem" },
   "raft.bind_addr": { KONSUL_RAFT_ENABLED: "true" },
   "raft.advertise_addr": { KONSUL_RAFT_ENABLED: "true" },
   "raft.bootstrap_expect": { KONSUL_RAFT_JOIN_ADDRESSES: "a:1,b:1,c:1" },

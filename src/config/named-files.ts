@@ -21,7 +21,7 @@ export function namedFiles(config: Config, configFiles: readonly string[]): read
   return [
     ...configFiles.map((path) => withText("The configuration", path)),
     ...Object.entries({ tls, "raft.tls": raft.tls })
-      .filter(([, { isEnabled }]) => isEnabled)
+      .filter(([key, { isEnabled }]) => isEnabled || (key === "raft.tls" && config.checks.usesAgentTls))
       .flatMap(([key, { caFile, certFile, keyFile }]) =>
         named(false, [`${key}.ca_file`, caFile], [`${key}.cert_file`, certFile]).concat(
           named(true, [`${key}.key_file`, keyFile]),

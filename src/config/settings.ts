@@ -163,6 +163,11 @@ export const SETTING_TREE = {
       default: "",
       help: 'commands that script checks may run even without checks.scripts, each as a JSON list such as ["/bin/check", "-v"]',
     }),
+    usesAgentTls: flag({
+      key: "checks.agent_tls",
+      default: "false",
+      help: "health checks present the certificate of raft.tls or auto_tls, and trust only its CA; whoever may register a check can then use that certificate",
+    }),
   },
   acl: {
     isEnabled: HAS_ACL,

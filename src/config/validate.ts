@@ -129,6 +129,9 @@ function checkTracing({ tracing }: Config, report: Report): void {
 }
 
 function checkCertificates(config: Config, report: Report): void {
+  const { caFile, certFile } = config.raft.tls;
+  if (config.checks.usesAgentTls && !config.autoTls.isEnabled && caFile === "" && certFile === "")
+    report("checks.agent_tls", "needs the agent's certificate: set auto_tls, or the files of raft.tls");
   for (const [key, tls, isCaNeeded] of [
     ["tls", config.tls, config.tls.areClientsChecked],
     ["raft.tls", config.raft.tls, true],

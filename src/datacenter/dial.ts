@@ -33,13 +33,9 @@ export async function dial({ address, ca }: Target, cancel: AbortSignal): Promis
       const socket = isTls ? connectTls({ host: ip, port, rejectUnauthorized: true, ...trust }) : connect(port, ip);
       // An error may come before the request listens, or after it has ended.
       socket.on("error", () => undefined);
-      try {
-        await once(socket, isTls ? "secureConnect" : "connect", { signal: attempt });
-        return socket.setNoDelay(true);
-      } catch (cause) {
-        socket.destroy();
-        throw cause;
-      }
+      attempt.addEventListener("abort", () => socket.destroy());
+      await once(socket, isTls ? "secureConnect" : "connect", { signal: attempt });
+      return socket.setNoDelay(true);
     });
   } catch (cause) {
     if (cause instanceof NotAllowed)

@@ -26,14 +26,19 @@ export function hostServices(
     self,
     link,
     metrics,
+    agentTls,
     problems,
-  }: Pick<ServiceHostOptions, "self" | "metrics"> & { readonly link: Link; readonly problems: OwnProblems },
+  }: Pick<ServiceHostOptions, "self" | "metrics" | "agentTls"> & {
+    readonly link: Link;
+    readonly problems: OwnProblems;
+  },
 ): Hosting {
   const { clock } = options;
   const services = new ServiceHost({
     options,
     metrics,
     self,
+    agentTls,
     link,
     cache,
     history,

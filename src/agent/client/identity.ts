@@ -2,6 +2,7 @@ import { createHmac } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { decodeCheckedRecord, encodeCheckedRecord, memberKey, messageOf, type MemberKey } from "../../base/index.ts";
+import type { AgentTls } from "../../check/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { Connections, machineId, mintPeerKey, peerKeyFrom, peerKeyOf, type PeerKey } from "../../transport/index.ts";
@@ -86,4 +87,10 @@ export function clientDialer(
   const certificate =
     peer?.isAutomatic === true ? new MachineCertificate({ clock, config, tokens: () => tokens("agent") }) : undefined;
   return { id, self: memberKey(id, incarnation), dialer: { connections, certificate } };
+}
+
+/** What this agent's checks use in a TLS handshake. Undefined without `checks.agent_tls`. */
+export function tlsOfChecks({ checks }: CertificateFiles, { certificate }: Dialer): AgentTls | undefined {
+  if (checks === undefined || certificate === undefined) return checks?.current;
+  return { ...checks.current, ...certificate.current, isAwaited: certificate.current === undefined };
 }

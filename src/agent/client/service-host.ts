@@ -5,15 +5,10 @@ import { readInBackground, SerialTask } from "../../disk/index.ts";
 import { rowsOn, type PlacedInstance } from "../../fsm/index.ts";
 import { RegistryKeeper, type ServiceProblem } from "../../replica/index.ts";
 import type { Metrics } from "../../telemetry/index.ts";
-import { ActiveChecks } from "../active-checks.ts";
-import {
-  declaredByConsul,
-  parseServiceFiles,
-  readServiceFiles,
-  type Declared,
-  type ServiceFiles,
-} from "../declared-services.ts";
+import { ActiveChecks, type ActiveChecksOptions } from "../active-checks.ts";
+import { declaredByConsul, readServiceFiles, type Declared, type ServiceFiles } from "../declared-services.ts";
 import type { StartOptions } from "../start-options.ts";
+import { LastValidTexts } from "./last-valid-texts.ts";
 import { LocalServices, type LocalServicesOptions } from "./local-services.ts";
 import { ServiceProblems } from "./service-problems.ts";
 import { ServiceStore } from "./service-store.ts";
@@ -24,6 +19,7 @@ export interface ServiceHostOptions extends Pick<LocalServicesOptions, "link" | 
   readonly options: StartOptions;
   readonly metrics: Metrics;
   readonly self: MemberKey;
+  readonly agentTls: ActiveChecksOptions["agentTls"];
   /** Why the catalog lacks some of this machine's services; empty: it has all. */
   readonly onProblem: (why: string) => void;
   /** Why they cannot be stored; empty: they can. */
@@ -40,6 +36,7 @@ export class ServiceHost {
   readonly tokens: TokenMonitor;
   readonly #options: StartOptions;
   readonly #store: ServiceStore;
+  readonly #lastTexts: LastValidTexts;
   readonly #keeper: RegistryKeeper;
   readonly #checks: ActiveChecks;
   readonly #onProblem: ServiceHostOptions["onProblem"];
@@ -53,13 +50,22 @@ export class ServiceHost {
   readonly #stopMonitor: () => void;
   readonly #stopReports: () => void;
 
-  constructor({ options, metrics, onProblem, onDiskProblem, onServiceProblems, ...parts }: ServiceHostOptions) {
+  constructor({
+    options,
+    metrics,
+    onProblem,
+    onDiskProblem,
+    onServiceProblems,
+    agentTls,
+    ...parts
+  }: ServiceHostOptions) {
     [this.#options, this.#onProblem] = [options, onProblem];
     const { config, clock, logger, isDev } = options;
     const name = config.raft.nodeName;
     const warn = (why: string): void =>
       logger.warn("Cannot persist this machine's services", { file: "services.json", why });
     this.#store = new ServiceStore({ directory: isDev ? undefined : config.dataDir, clock, name, warn });
+    this.#lastTexts = new LastValidTexts(options);
     const former = this.#store.renamedFrom;
     if (former !== undefined) logger.info("This machine has a new node name, and keeps its services", { former, name });
     const own = new LocalServices({
@@ -101,6 +107,7 @@ export class ServiceHost {
       node: own.node,
       replica: own,
       write: own.writeWithoutDisk.bind(own),
+      agentTls,
       ownNode: () => name,
       otherNodes: () => (parts.cache.isReady ? parts.catalog.registry : undefined),
     });
@@ -156,7 +163,7 @@ export class ServiceHost {
   /** Call this after the last request. */
   async close({ isRestarting }: { readonly isRestarting: boolean }): Promise<void> {
     this.#store.compact({ isRestarting });
-    await this.#store.settle();
+    await Promise.all([this.#store.settle(), this.#lastTexts.settle()]);
   }
 
   async #readFiles({ isStart = false } = {}): Promise<void> {
@@ -174,8 +181,10 @@ export class ServiceHost {
           logger.warn("Ignoring a file in machine.services: its extension is not .yaml, .yml, .json or .hcl", { file });
         for (const directory of this.#files.misplaced)
           logger.warn("Ignoring service files in a subdirectory of machine.services: move them up", { directory });
+        for (const file of this.#files.empty)
+          logger.warn("A service file is empty, and keeps its former services: remove it to deregister them", { file });
         const present = rowsOn(this.own.fsm.registry, options.node).instances;
-        declared = await parseServiceFiles(this.#files, { ...options, present });
+        declared = await this.#lastTexts.parse(this.#files, { ...options, present });
       } else declared = declaredByConsul(consulServices(), options);
       this.own.declare(declared);
       this.#report("files", declared.problems?.join("; ") ?? "");

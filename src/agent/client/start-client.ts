@@ -18,7 +18,7 @@ import { clientContext } from "./context.ts";
 import { depart, leavesCluster } from "./departure.ts";
 import { ClientLookups } from "./dns-lookups.ts";
 import { hostServices, type Hosting } from "./host-services.ts";
-import { clientDialer } from "./identity.ts";
+import { clientDialer, tlsOfChecks } from "./identity.ts";
 import { Link } from "./link.ts";
 import { nodeAddress, serviceAddress } from "./local-addresses.ts";
 import { openCatalog, type Catalog } from "./open-catalog.ts";
@@ -98,6 +98,7 @@ class ClientAgent implements Agent {
       self,
       link: this.#link,
       metrics: files.metrics,
+      agentTls: () => tlsOfChecks(files, dialer),
       problems: this.#problems,
     });
     this.#serving = this.#serve();

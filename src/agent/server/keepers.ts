@@ -24,6 +24,7 @@ import {
 } from "../../replica/index.ts";
 import type { Logger, Metrics } from "../../telemetry/index.ts";
 import { ActiveChecks } from "../active-checks.ts";
+import type { CertificateFiles } from "../certificates.ts";
 import { keepInitialToken } from "./acl/initial-token.ts";
 import { recordLeadership } from "./history/record-leader.ts";
 
@@ -31,6 +32,7 @@ export interface KeeperOptions {
   readonly clock: Clock;
   readonly config: Config;
   readonly logger: Logger;
+  readonly files: Pick<CertificateFiles, "checks">;
 }
 
 /** The leases and keys that expire in one entry. Applying it blocks the server. */
@@ -108,7 +110,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     hostTtlMs: () => options.config.agents.ttlMs,
     reportsDiskFault: (key) => hasFullDisk(key) || parts.stalls.of(key) === "disk",
   });
-  const checks = new ActiveChecks({ ...options, node, replica, metrics, ownNode: () => servers.ownName });
+  const checks = runChecks(options, parts, servers);
   return {
     registry,
     sessions,
@@ -224,4 +226,19 @@ function keepAutopilot(
   });
   node.observe({ onPersist: ({ durationMs }) => autopilot.condition.onWrite(clock.now(), durationMs) });
   return { autopilot, settings, size };
+}
+
+function runChecks(
+  options: KeeperOptions,
+  { node, replica, metrics }: KeeperParts,
+  servers: ServerNodes,
+): ActiveChecks {
+  return new ActiveChecks({
+    ...options,
+    node,
+    replica,
+    metrics,
+    ownNode: () => servers.ownName,
+    agentTls: () => options.files.checks?.current,
+  });
 }

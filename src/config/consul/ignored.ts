@@ -9,7 +9,7 @@ const BY_GROUP: Readonly<Record<string, string>> = {
     check_output_max_size check_reap_interval check_update_interval default_intention_policy default_query_time
     disable_anonymous_signature disable_coordinates disable_host_node_id disable_http_unprintable_char_filter
     disable_keyring_file disable_kv_key_validation disable_remote_exec disable_update_check discard_check_output
-    discovery_max_stale enable_acl_replication enable_agent_tls_for_checks enable_central_service_config enable_debug
+    discovery_max_stale enable_acl_replication enable_central_service_config enable_debug
     enable_syslog enable_xds_load_balancing encrypt_verify_incoming encrypt_verify_outgoing experiments
     license_path license_poll_base_time license_poll_max_time license_update_base_time license_update_max_time partition
     primary_datacenter primary_gateways primary_gateways_interval protocol raft_prevote_disabled raft_protocol reap

@@ -39,6 +39,7 @@ export const MAPPED: Readonly<Record<string, string>> = {
   "dns_config.only_passing": "dns.only_passing",
   "dns_config.service_ttl.*": "dns.ttl",
   domain: "dns.domain",
+  enable_agent_tls_for_checks: "checks.agent_tls",
   enable_local_script_checks: "checks.commands",
   enable_script_checks: "checks.scripts",
   encrypt: "raft.join_tokens",

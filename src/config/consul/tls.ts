@@ -78,6 +78,24 @@ export function peerTls(settings: Settings, isServer: boolean): Values {
   };
 }
 
+/**
+ * Checks use the files for TLS between agents, also if that is off. `peerTls` turns it on. As in Consul, the setting has
+ * no effect without any file. @throws SettingsError
+ */
+export function checkTls(settings: Settings): Values {
+  if (settings.boolean("enable_agent_tls_for_checks") !== true) return {};
+  const ca = caFile(settings, "internal_rpc");
+  const [cert, key] = ["cert_file", "key_file"].map((name) => settings.text(nameOf(settings, "internal_rpc", name)));
+  if (ca === undefined && cert === undefined) return {};
+  return {
+    "checks.agent_tls": true,
+    "raft.tls.enabled": false,
+    "raft.tls.ca_file": ca,
+    "raft.tls.cert_file": cert,
+    "raft.tls.key_file": key,
+  };
+}
+
 /** Without the key, all agents use one well-known join token, which would get anyone a certificate. */
 export const NEEDS_ENCRYPT = "needs encrypt on all agents: that key admits a client agent that has no certificate yet";
 

@@ -13,7 +13,7 @@ import { scriptsOf } from "./definitions.ts";
 import { MAPPED } from "./mapped.ts";
 import type { InterfaceAddress } from "./interface-addresses.ts";
 import type { Settings } from "./settings.ts";
-import { apiTls, datacenterOf, peerTls } from "./tls.ts";
+import { apiTls, checkTls, datacenterOf, peerTls } from "./tls.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -105,6 +105,7 @@ export function toKonsul(
       "checks.allow": ["0.0.0.0/0", "::/0"],
       "checks.scripts": settings.boolean("enable_script_checks"),
       "checks.commands": isLimitedToLocalScripts(settings) ? scriptsOf(settings) : undefined,
+      ...checkTls(settings),
       // Consul has no history, so its files cannot say this, and a store such as Vault's needs it.
       "history.exclude": process.env["KONSUL_HISTORY_EXCLUDE"],
       ...values,
