@@ -73,6 +73,7 @@ const TIMEOUTS = [
   "test/e2e/machines",
   "test/e2e/network-faults",
   "test/e2e/sabotage",
+  "test/e2e/same-as-consul/checks.test.ts",
   "test/e2e/secure/renewal.test.ts",
 ];
 /** They have short timeouts too, and need the whole machine. Files in memory would count towards a server's memory limit. */
