@@ -26,3 +26,11 @@ test.each([
   const { config } = loadSettings(settings, { isDev: false, isServer: true });
   expect(consulFindings(settings, config, false).map(({ code, setting }) => `${code} ${setting}`)).toEqual(expected);
 });
+
+test.each([true, false])("a certificate that health checks use is not called ineffective (server: %p)", (isServer) => {
+  const settings = new Settings();
+  settings.addFile("f", parseConfig("f", `bind_addr = "127.0.0.1" ${PAIR} enable_agent_tls_for_checks = true`));
+  const { config } = loadSettings(settings, { isDev: false, isServer });
+  const messages = consulFindings(settings, config, false).map(({ message }) => message);
+  expect(messages).toEqual([expect.stringContaining("serves only health checks")]);
+});

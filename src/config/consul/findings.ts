@@ -19,12 +19,14 @@ export function translated(settings: Settings, { code, setting, message }: Findi
   return { code, setting: inConsulNames(settings, setting), message: words.join(" ") };
 }
 
-function* tlsFindings(settings: Settings, { tls, raft, autoTls, isClient }: Config): Generator<Finding> {
+function* tlsFindings(settings: Settings, { tls, raft, autoTls, checks, isClient }: Config): Generator<Finding> {
   const given = (...names: string[]): string | undefined =>
     names.find((name) => !settings.isEmpty(name) && settings.text(name) !== "false");
   const hasPeers = raft.isEnabled || isClient;
   const ofHttps = given("tls.https.cert_file", "tls.https.verify_incoming", "verify_incoming_https");
   const ofBoth = given("tls.defaults.cert_file", "cert_file");
+  // Whoever reads that the files have no effect may remove them, which would fail the checks that use them.
+  const effect = checks.usesAgentTls ? "serves only health checks" : "has no effect";
   const unused = ofHttps ?? (hasPeers ? undefined : ofBoth);
   if (!tls.isEnabled && (settings.number("ports.https") ?? 0) > 0) {
     yield { code: "tls_disabled", setting: "ports.https", message: "is off, as HTTPS needs cert_file and key_file" };
@@ -32,13 +34,13 @@ function* tlsFindings(settings: Settings, { tls, raft, autoTls, isClient }: Conf
     yield {
       code: "tls_disabled",
       setting: unused,
-      message: "has no effect without ports.https: the API is plain HTTP",
+      message: `${ofHttps === undefined ? effect : "has no effect"} without ports.https: the API is plain HTTP`,
     };
   }
   const ofPeers =
     given("tls.internal_rpc.cert_file", "tls.internal_rpc.ca_file") ?? (tls.isEnabled ? undefined : ofBoth);
   if (hasPeers && !raft.tls.isEnabled && ofPeers !== undefined) {
-    const message = "has no effect without verify_incoming or verify_outgoing: traffic between agents is not encrypted";
+    const message = `${effect} without verify_incoming or verify_outgoing: traffic between agents is not encrypted`;
     yield { code: "peer_tls_disabled", setting: ofPeers, message };
   }
   const issuing = isClient ? "auto_encrypt.tls" : "auto_encrypt.allow_tls";
