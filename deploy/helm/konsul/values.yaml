@@ -103,7 +103,7 @@ persistence:
   # Defaults to the cluster's default class. The storage must honour fsync.
   storageClass: ""
 
-# Resource requests of a server. 512Mi covers a state of about 100 MiB; in production, request as much memory as the limit.
+# Resource requests of a server. 512Mi covers a state of about 85 MiB; in production, request as much memory as the limit.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   # The state's size limit is derived from the memory limit, so the API rejects writes before the pod runs out of memory.
