@@ -32,7 +32,7 @@ export async function probeUdp(definition: CheckDefinition, dialOptions: DialOpt
         socket.once("message", () => resolve("answered"));
         signal.addEventListener("abort", () => reject(new Error("no answer in time")), { once: true });
         socket.connect(port, address, (failure?: Error) =>
-          failure === undefined ? socket.send("health check") : reject(failure),
+          failure === undefined ? socket.send("health check") : reject(noRoute(failure)),
         );
       });
       return { status: "passing", output: `UDP ${definition.target}: ${answer}` };
@@ -40,4 +40,9 @@ export async function probeUdp(definition: CheckDefinition, dialOptions: DialOpt
       socket.close();
     }
   });
+}
+
+/** Connecting a UDP socket only chooses a route and a source address. The runtime's error has no code. */
+function noRoute(cause: Error): Error {
+  return Object.assign(new Error(cause.message, { cause }), { code: "ENETUNREACH" });
 }
