@@ -155,14 +155,17 @@ interface Written {
   readonly deletes: readonly Bounds[];
 }
 
-/** What a branch writes. @throws EtcdError if it writes a key twice. Only two branches of one transaction may do that. */
+/**
+ * What a branch writes. @throws EtcdError if it writes a key twice. Only two branches of one transaction may do that,
+ * and, as in etcd, a nested transaction may delete what an earlier nested one has put.
+ */
 function writtenBy(operations: readonly EtcdOperation[]): Written {
-  const parts = operations.flatMap((one): Written[] => {
-    if (one.kind === "put") return [{ puts: [one.put.key], deletes: [] }];
-    if (one.kind === "delete") return [{ puts: [], deletes: [one.deletion] }];
-    if (one.kind === "read") return [];
+  const writes = operations.filter((one) => one.kind !== "read");
+  const parts = writes.map((one): Written => {
+    if (one.kind === "put") return { puts: [one.put.key], deletes: [] };
+    if (one.kind === "delete") return { puts: [], deletes: [one.deletion] };
     const [a, b] = [writtenBy(one.txn.success), writtenBy(one.txn.failure)];
-    return [{ puts: [...a.puts, ...b.puts], deletes: [...a.deletes, ...b.deletes] }];
+    return { puts: [...a.puts, ...b.puts], deletes: [...a.deletes, ...b.deletes] };
   });
   const [first] = parts;
   if (first === undefined || parts.length === 1) return first ?? { puts: [], deletes: [] };
@@ -171,8 +174,13 @@ function writtenBy(operations: readonly EtcdOperation[]): Written {
   );
   const all = sorted.flat().toSorted(compareBytes);
   if (all.some((key, at) => isSameAs(all[at - 1], key))) throw duplicate();
-  for (const [at, { deletes }] of parts.entries())
-    for (const range of deletes) if (countWithin(all, range) > countWithin(sorted[at] ?? [], range)) throw duplicate();
+  for (const [at, { deletes }] of parts.entries()) {
+    if (deletes.length === 0) continue;
+    const isNested = writes[at]?.kind === "txn";
+    const deletable = isNested ? sorted.slice(0, at + 1).filter((_, other) => writes[other]?.kind === "txn") : [];
+    const allowed = deletable.flat().toSorted(compareBytes);
+    if (deletes.some((range) => countWithin(all, range) > countWithin(allowed, range))) throw duplicate();
+  }
   return { puts: all, deletes: parts.flatMap(({ deletes }) => deletes) };
 }
 

@@ -21,6 +21,8 @@ const three = [put("a", "3"), put("b", "1"), put("c", "2"), put("b", "4")];
 const watch = (key, events, more = {}): Request => ["watch", { create_request: { key, ...more } }, events];
 const compact = (revision): Request => ["kv/compaction", { revision }];
 
+const WRITES = [doPut("k"), doRemove("k")].flatMap((one) => [one, doTxn([one]), doTxn([doTxn([one])])]);
+
 /** Of a lock or an election: `n`, in base64. */
 const NAME = "bg==";
 
@@ -259,6 +261,9 @@ export const CASES: Readonly<Record<string, readonly Request[]>> = {
     txn([doRange("a", { serializable: true })], [], [doRange("b", { revision: "@1", serializable: true })]),
     all(),
   ],
+  "every order of two puts and deletes of one key, direct and nested": WRITES.flatMap((first) =>
+    WRITES.flatMap((second) => [put("k", "before"), txn([first, second]), range("k")]),
+  ),
   "the limit of operations in nested transactions": [126, 129].map((count) =>
     txn([doRange("a"), doTxn(Array.from({ length: count }, () => doRange("a")))]),
   ),
