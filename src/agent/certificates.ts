@@ -18,7 +18,7 @@ export interface CertificateFiles {
   readonly metrics: Metrics;
   readonly http: TlsFiles | undefined;
   readonly peer: TlsFiles | undefined;
-  /** With `etcd.client_auth`. Otherwise that port has those of the HTTP port. */
+  /** Those of the HTTP port, as far as the settings of `etcd` name no others. */
   readonly etcd: TlsFiles | undefined;
   /** With `checks.agent_tls`: those of the peer port, or the files of `raft.tls` if that port does not use them. */
   readonly checks: TlsFiles | undefined;
@@ -27,7 +27,7 @@ export interface CertificateFiles {
 }
 
 /** A port with TLS. `key` is the section of its settings. */
-export interface TlsPort extends Pick<TlsFilesOptions, "use" | "uses" | "paths" | "requiredName"> {
+export interface TlsPort extends Pick<TlsFilesOptions, "use" | "uses" | "paths" | "requiredName" | "isCopy"> {
   readonly key: string;
 }
 
@@ -42,27 +42,28 @@ export function tlsPorts(config: Config): readonly TlsPort[] {
   const ofChecks: TlsPort = { key: "raft.tls", use: "checks", paths: raft.tls, uses: ["clientAuth"] };
   return [
     ...(tls.isEnabled ? [http] : []),
-    ...(etcd.clientAuth === "inherit" ? [] : [etcdPort(config)]),
+    ...(tls.isEnabled && etcd.port !== 0 ? [etcdPort(config)] : []),
     ...(hasPeerTls ? [peer] : []),
     ...(checks.usesAgentTls && !hasPeerTls ? [ofChecks] : []),
   ];
 }
 
-/** The certificate of the HTTP port, with a CA of its own. A reload may change the paths. */
+/** The files of the HTTP port, unless `etcd` has its own. A reload may change the paths. */
 function etcdPort({ tls, etcd }: Config): TlsPort {
   const paths = {
     get caFile() {
       return etcd.caFile === "" ? tls.caFile : etcd.caFile;
     },
     get certFile() {
-      return tls.certFile;
+      return etcd.certFile === "" ? tls.certFile : etcd.certFile;
     },
     get keyFile() {
-      return tls.keyFile;
+      return etcd.certFile === "" ? tls.keyFile : etcd.keyFile;
     },
   };
-  // The HTTP port reports the certificate's uses.
-  return { key: "etcd", use: "etcd", paths, uses: [] };
+  const isCopy = (): boolean => etcd.certFile === "" && etcd.clientAuth === "inherit";
+  // The HTTP port reports the uses of its own certificate.
+  return { key: "etcd", use: "etcd", paths, uses: etcd.certFile === "" ? [] : ["serverAuth"], isCopy };
 }
 
 /** The error is a sentence for the operator. */
@@ -105,7 +106,7 @@ export function stopCertificates({ http, peer, etcd, checks, auto }: Certificate
 
 export function certificateEnds({ http, peer, etcd }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
   return Object.entries({ http, peer, etcd }).flatMap(([use, files]) => {
-    if (files === undefined) return [];
+    if (files === undefined || files.isCopy) return [];
     const { current } = files;
     // An automatic certificate is renewed. An operator's CA is not.
     const ends = ENDS.get(current) ?? trustEnds(files.isAutomatic ? { cert: "", ca: current.ca } : current);
@@ -123,8 +124,8 @@ export function httpTls({ config }: CertificateOptions, files: TlsFiles | undefi
 }
 
 /** Those of etcd's port, whose listener itself closes a connection with a certificate that is not valid. */
-export function etcdTls(options: CertificateOptions, { http, etcd }: CertificateFiles): Pick<ListenOptions, "tls"> {
-  if (etcd === undefined) return httpTls(options, http);
+export function etcdTls(options: CertificateOptions, { etcd }: CertificateFiles): Pick<ListenOptions, "tls"> {
+  if (etcd === undefined || options.config.etcd.clientAuth === "inherit") return httpTls(options, etcd);
   return listenerTls(etcd, { ...VERIFY_CLIENTS, rejectUnauthorized: options.config.etcd.clientAuth === "require" });
 }
 

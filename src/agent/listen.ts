@@ -46,7 +46,7 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
       const listening = { host, port: at, budget, ...secure, ...(servers.length === 0 ? { onUnwatched } : {}) };
       const server = start(waiting, listening);
       servers.push(server);
-      ((start === startEtcd ? files.etcd : undefined) ?? files.http)?.onChange(() => server.renewCertificates());
+      (start === startEtcd ? files.etcd : files.http)?.onChange(() => server.renewCertificates());
     } catch (cause) {
       for (const server of servers) void server.stop(true);
       return err(`Cannot listen on ${host}:${at}: ${reasonOf(cause)}`);

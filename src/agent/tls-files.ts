@@ -27,6 +27,8 @@ export interface TlsFilesOptions {
   /** The name that peers require in the certificate. Empty or missing if there is none. */
   readonly requiredName?: () => string;
   readonly paths: TlsPaths;
+  /** Whether it has only the files of another port, which reports their problems and their expiry. */
+  readonly isCopy?: () => boolean;
   /** Further CAs, and the certificate for a port without `cert_file`. */
   readonly automatic?: (() => TlsMaterial) | undefined;
   readonly clock: Clock;
@@ -62,6 +64,7 @@ export class TlsFiles {
     this.#hasPassed = !this.isAutomatic && this.#peerProblem(material) === "";
     this.#warn();
     options.metrics.onScrape(() => {
+      if (this.isCopy) return;
       const seconds = (this.#end.at - options.clock.wall()) / 1000;
       options.metrics.set("konsul_tls_certificate_expiry_seconds", seconds, { use: options.use });
     });
@@ -83,6 +86,10 @@ export class TlsFiles {
 
   get current(): TlsMaterial {
     return this.#current;
+  }
+
+  get isCopy(): boolean {
+    return this.#options.isCopy?.() === true;
   }
 
   /** Its certificate is renewed without the operator. */
@@ -169,6 +176,7 @@ export class TlsFiles {
   }
 
   #warn(): void {
+    if (this.isCopy) return;
     const { logger, paths, use, uses, clock } = this.#options;
     for (const why of certificateProblems(this.#current, { now: clock.wall(), uses }))
       logger.warn("Peers or clients will reject the certificate of this port", { use, file: paths.certFile, why });

@@ -42,13 +42,13 @@ export function validateFiles(config: Config, configFiles: readonly string[], no
     } else if (token?.ok === false)
       warnings.push({ code: "invalid_token_file", setting, message: `is invalid: ${token.error}` });
   }
-  for (const { key, paths, uses } of tlsPorts(config)) {
-    if (paths.certFile === "" && paths.caFile === "") continue;
+  for (const { key, paths, uses, isCopy } of tlsPorts(config)) {
+    if ((paths.certFile === "" && paths.caFile === "") || isCopy?.() === true) continue;
     if ([paths.caFile, paths.certFile, paths.keyFile].some((path) => unopened.has(path))) continue;
     const [loaded, setting] = [loadTlsFiles(paths, { ca: "", cert: "", key: "" }), `${key}.cert_file`];
     if (!loaded.ok) errors.push({ source: key, message: loaded.error });
-    // etcd's port has the certificate of the HTTP port.
-    if (key === "etcd") continue;
+    // Without its own, etcd's port has the certificate of the HTTP port.
+    if (key === "etcd" && config.etcd.certFile === "") continue;
     for (const why of loaded.ok ? certificateProblems(loaded.value.material, { now, uses }) : [])
       warnings.push({ code: "rejected_certificate", setting, message: `will be rejected by peers or clients: ${why}` });
   }

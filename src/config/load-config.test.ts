@@ -180,6 +180,8 @@ const OTHER: Readonly<Record<string, string>> = {
   "etcd.port": "2379",
   "etcd.client_auth": "optional",
   "etcd.ca_file": TOKEN_FILE,
+  "etcd.cert_file": TOKEN_FILE,
+  "etcd.key_file": TOKEN_FILE,
   "etcd.certificate_tokens": "app=app.token",
   "dns.port": "0",
   "dns.host": "127.0.0.2",
@@ -202,6 +204,7 @@ const prefixed = (prefix: string): Readonly<Record<string, string>> =>
   Object.fromEntries(Object.entries(CERTIFICATES).map(([name, path]) => [`${prefix}_${name}`, path]));
 
 const HTTPS = { ...prefixed("KONSUL_TLS"), KONSUL_TLS_CLIENT_AUTH: "off" };
+const ETCD_HTTPS = { ...HTTPS, KONSUL_TLS_ENABLED: "true", KONSUL_ETCD_PORT: "2379" };
 const WITH_PEER_TLS = { ...prefixed("KONSUL_RAFT_TLS"), KONSUL_RAFT_ENABLED: "true" };
 const inSection = (prefix: string, besides: Readonly<Record<string, string>>) =>
   Object.fromEntries(SETTINGS.filter(({ key }) => key.startsWith(prefix)).map(({ key }) => [key, besides]));
@@ -237,6 +240,8 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
     ]),
   ),
   "etcd.client_auth": { ...HTTPS, KONSUL_TLS_ENABLED: "true", KONSUL_ETCD_PORT: "2379" },
+  "etcd.cert_file": { ...ETCD_HTTPS, KONSUL_ETCD_KEY_FILE: TOKEN_FILE },
+  "etcd.key_file": { ...ETCD_HTTPS, KONSUL_ETCD_CERT_FILE: TOKEN_FILE },
   "etcd.ca_file": {
     ...HTTPS,
     KONSUL_TLS_ENABLED: "true",
@@ -437,6 +442,11 @@ describe("loadConfig()", () => {
       const off = new Map(flagsFor(setting.key));
       expect([setting.key, mistakes({ environment, flags: off })]).toEqual([setting.key, []]);
       const { [variableOf(setting)]: _, ...besides } = environment;
+      // Each file of a pair is missed without the other.
+      const isMissed = mistakes({ environment: besides, flags: off }).some(({ message }) =>
+        message.includes(setting.key),
+      );
+      if (isMissed) continue;
       expect([
         setting.key,
         isDeepStrictEqual(load({ environment, flags: off }), load({ environment: besides, flags: off })),

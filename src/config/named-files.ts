@@ -32,11 +32,17 @@ export function namedFiles(config: Config, configFiles: readonly string[]): read
       ["raft.join_token_file", raft.joinTokenFile],
       ["agents.join_token_file", agents.joinTokenFile],
       ["acl.initial_management_token_file", acl.initialManagementTokenFile],
+      ["etcd.key_file", etcd.keyFile],
       ["backup.key_file", backup.keyFile],
       ["backup.s3.credentials_file", backup.s3.credentialsFile],
       ...Object.values(etcd.certificateTokenFiles).map((path) => ["etcd.certificate_tokens", path] as const),
     ),
-    ...named(false, ["backup.s3.ca_file", backup.s3.caFile], ["etcd.ca_file", etcd.caFile]),
+    ...named(
+      false,
+      ["backup.s3.ca_file", backup.s3.caFile],
+      ["etcd.ca_file", etcd.caFile],
+      ["etcd.cert_file", etcd.certFile],
+    ),
     ...machine.services.flatMap(filesAt).map((path) => withText("machine.services", path)),
   ];
 }

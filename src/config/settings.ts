@@ -271,6 +271,13 @@ export const SETTING_TREE = {
       default: "",
       help: "with etcd.client_auth: CA certificates for verifying clients on etcd.port; unset: tls.ca_file",
     }),
+    certFile: path({
+      key: "etcd.cert_file",
+      isReloadable: true,
+      default: "",
+      help: "with tls.enabled: certificate for etcd.port alone; unset: that of the API",
+    }),
+    keyFile: path({ key: "etcd.key_file", isReloadable: true, default: "", help: "private key of etcd.cert_file" }),
     certificateTokenFiles: pairs({
       key: "etcd.certificate_tokens",
       help: "NAME=FILE: on etcd.port, a client certificate with this common name stands for the token in this file",

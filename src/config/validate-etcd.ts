@@ -3,7 +3,7 @@ import type { Config } from "./config.ts";
 
 type Report = (key: string, message: string, related?: readonly string[]) => void;
 
-/** The settings for client certificates on etcd's port. */
+/** The settings for certificates on etcd's port. */
 export function checkEtcdClients({ etcd, tls }: Config, report: Report): void {
   const isSecure = etcd.port !== 0 && tls.isEnabled;
   const hasOwnAuth = etcd.clientAuth !== "inherit";
@@ -16,6 +16,12 @@ export function checkEtcdClients({ etcd, tls }: Config, report: Report): void {
       "etcd.client_auth",
     ]);
   else if (etcd.caFile !== "" && !pathExists(etcd.caFile)) report("etcd.ca_file", `${etcd.caFile} does not exist`);
+  if (etcd.certFile !== "" || etcd.keyFile !== "")
+    for (const [key, path] of Object.entries({ "etcd.cert_file": etcd.certFile, "etcd.key_file": etcd.keyFile })) {
+      if (path === "") report(key, "is missing: a certificate needs both etcd.cert_file and etcd.key_file");
+      else if (!isSecure) report(key, "needs etcd.port and tls.enabled", ["etcd.port", "tls.enabled"]);
+      else if (!pathExists(path)) report(key, `${path} does not exist`);
+    }
   // The files may be missing, as their tokens can be created only once the cluster runs.
   const files = Object.entries(etcd.certificateTokenFiles);
   if (files.length > 0 && !(isSecure && (hasOwnAuth || tls.areClientsChecked))) {

@@ -76,3 +76,26 @@ test.if(requires("go"))("gRPC is still negotiated after the certificate was rene
   const flags = { endpoints: agent.etcd.replace("http", "https"), ca: join(next, "konsul-ca.pem"), timeout: "30s" };
   expect(await goCase("put", flags)).toEqual({ ok: 1 });
 });
+
+test("a reload gives etcd's port a certificate of its own, and the API keeps its", async () => {
+  const [folder, ofEtcd] = [temporaryFolder(), temporaryFolder()];
+  const settings = { ...(await tlsSettings(folder)), "etcd.port": freePorts(1)[0] };
+  const own = await tlsSettings(ofEtcd);
+  const agent = await startAgent(settings);
+  const isTrusted = async (port: number, by: string) => {
+    const tls = { ca: readFileSync(join(by, "konsul-ca.pem"), "utf8") };
+    return fetch(`https://127.0.0.1:${port}/version`, { tls, keepalive: false }).then(
+      () => true,
+      () => false,
+    );
+  };
+  const trusted = async () =>
+    Promise.all(
+      [settings.port, settings["etcd.port"]].flatMap((port) => [folder, ofEtcd].map(async (by) => isTrusted(port, by))),
+    );
+  expect(await trusted()).toEqual([true, false, true, false]);
+  await agent.reloadWith({ "etcd.cert_file": own["tls.cert_file"], "etcd.key_file": own["tls.key_file"] });
+  await until("only etcd's port has the new certificate", trusted, { equals: [true, false, false, true] });
+  const failure = await openAgent({ "etcd.port": 1, "etcd.cert_file": own["tls.cert_file"] }).catch(String);
+  expect(failure).toMatch(/needs etcd.port and tls.enabled[^]*is missing/);
+});
