@@ -103,3 +103,9 @@ test("config validate warns of an empty service file", async () => {
   const { code, out, problems } = await konsul(["config", "validate", "k.yaml"], { cwd: directory });
   expect([code, out + problems]).toEqual([0, expect.stringMatching(/empty file \S*empty\.yaml, which keeps/)]);
 });
+
+test.each(["--from", "--from-etcd"])("migrate %s says what to do with a snapshot file", async (flag) => {
+  writeFileSync(join(directory, "old.db"), "");
+  const { code, problems } = await konsul(["migrate", flag, "./old.db"], { url, cwd: directory });
+  expect([code, problems]).toEqual([2, expect.stringContaining("./old.db is a file. Restore a snapshot into")]);
+});

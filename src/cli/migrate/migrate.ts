@@ -1,3 +1,5 @@
+import { statSync } from "node:fs";
+import { printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { connectionOf } from "../agent-api/connection.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -27,6 +29,12 @@ export async function migrate(args: ParsedArgs): Promise<number> {
   const [consul, etcd] = [args.one("from"), args.one("from-etcd")];
   if ((consul === undefined) === (etcd === undefined))
     throw new UsageError("--from or --from-etcd is required: the address of the Consul or etcd cluster to copy from");
+  const given = consul ?? etcd ?? "";
+  // A bare word may be a host, whatever files there are.
+  if (/[/.]/.test(given) && statSync(given, { throwIfNoEntry: false })?.isFile() === true)
+    throw new UsageError(
+      printable(`${given} is a file. Restore a snapshot into a temporary Consul or etcd, and give that one's address`),
+    );
   const source = consul === undefined ? new EtcdConnection(etcd ?? "", args.one("from-user")) : sourceOf(args, consul);
   const to = await destinationOf(args);
   const differences: string[] = [];
