@@ -29,6 +29,8 @@ export interface BlockingQuery<State> extends WatchSettings {
   readonly from?: "consistent" | "consistent-or-stale" | "stale" | number | undefined;
   /** Further parameters of each query that has an index. */
   readonly whileBlocking?: Parameters;
+  /** Is called for every failure that is retried, where `onError` gets only the news. */
+  readonly onFailure?: ((error: KonsulError) => void) | undefined;
   /** Whether to repeat the query every few seconds instead of holding a connection. */
   readonly isPolled?: (() => boolean) | undefined;
 }
@@ -76,6 +78,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;
       if (from === "consistent-or-stale" && mayLackQuorum(error)) consistent = false;
+      query.onFailure?.(error);
       failures.add(error);
       await sleep(backoffMs(failures.count), signal);
       continue;

@@ -8,6 +8,6 @@ export type * from "./kv-types.ts";
 export type { KeyValueStore } from "./kv.ts";
 export type { LoginOptions } from "./login.ts";
 export type { CheckDefinition, Registration, ServiceDefinition } from "./registration.ts";
-export type { Discovery, Instance, InstanceFilter, Services } from "./services.ts";
+export type { DiscoverOptions, Discovery, Instance, InstanceFilter, Services } from "./services.ts";
 export type { TokenSource } from "./token.ts";
 export type { HeldLock, LeadOptions, LockOptions } from "./with-lock.ts";

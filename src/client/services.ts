@@ -1,15 +1,12 @@
 import { checkList, checkName, checkOptions, checkText, type CallOptions, type ReadOptions } from "./arguments.ts";
 import { distinct, follow } from "./blocking-query.ts";
 import type { Context } from "./context.ts";
-import { hasCode, toError } from "./errors.ts";
+import { hasCode } from "./errors.ts";
 import type { WatchOptions } from "./kv-types.ts";
+import { LiveList } from "./live-list.ts";
 import { register, type Registration, type ServiceDefinition } from "./registration.ts";
 import { bodyOf, withQuery, type Reply } from "./reply.ts";
-import { sleep } from "./scope.ts";
 import type { Service, ServiceInstance } from "./api-types.ts";
-
-/** After a failure that no quick retry cures, such as a denied token. */
-const RESTART_MS = 5000;
 
 export interface Instance {
   readonly id: string;
@@ -28,9 +25,14 @@ export interface InstanceFilter {
   readonly includeUnhealthy?: boolean | undefined;
 }
 
+export interface DiscoverOptions extends InstanceFilter, CallOptions {
+  /** Linked datacenters, in order of preference. The first that has an instance is used while the local one has none. */
+  readonly failover?: readonly string[] | undefined;
+}
+
 /** A list of instances that updates itself until it is closed or disposed, or until the client closes. */
 export interface Discovery extends AsyncDisposable {
-  /** The latest known instances. While no agent responds, they stay as they were. */
+  /** The latest known instances, of one datacenter. While no agent responds, they stay as they were. */
   readonly instances: readonly Instance[];
   /** A random instance, by weight. Undefined if there is none. */
   pick(): Instance | undefined;
@@ -78,24 +80,40 @@ export class Services {
   }
 
   /**
-   * A live list of the healthy instances of a service, to pick from without a request. Resolves once the first list has
-   * arrived. The signal aborts only this call.
+   * A live list of the healthy instances of a service, to pick from without a request. Resolves once the local list has
+   * arrived, and if that is empty, once the datacenters of `failover` have responded or failed. The client's `timeout`
+   * does not limit that wait: only the signal does, which aborts only this call.
    */
-  async discover(name: string, options: InstanceFilter & CallOptions = {}): Promise<Discovery> {
-    checkOptions(options, ["tags", "includeUnhealthy", "signal"]);
-    const { signal, ...filter } = options;
-    let instances = await this.#first(name, filter, signal);
+  async discover(name: string, options: DiscoverOptions = {}): Promise<Discovery> {
+    checkOptions(options, ["tags", "includeUnhealthy", "failover", "signal"]);
+    const { signal, failover = [], ...filter } = options;
+    checkList("failover", failover);
+    const path = pathOf(name, filter);
+    const otherPaths = failover.map((one) => withQuery(path, { dc: checkName("A datacenter of failover", one) }));
+    if (failover.length > 0 && this.#context.transport.options.datacenter !== undefined)
+      throw new TypeError("failover needs a client without datacenter");
+    const first = await this.#first(name, filter, signal);
+    signal?.throwIfAborted();
     const scope = this.#context.scope();
-    const ended = this.#keepWatching(name, { ...filter, signal: scope.signal }, (latest) => (instances = latest));
+    const sites = [
+      new LiveList(this.#context, { path, read: readInstances, first, signal: scope.signal }),
+      ...otherPaths.map((one) => new LiveList(this.#context, { path: one, read: readInstances, signal: scope.signal })),
+    ];
+    const current = (): readonly Instance[] => sites.find(({ items }) => items.length > 0)?.items ?? [];
     const close = async (): Promise<void> => {
       scope.abort();
-      await ended;
+      await Promise.all(sites.map(async ({ ended }) => ended));
     };
+    const abort = (): void => scope.abort();
+    signal?.addEventListener("abort", abort);
+    for (const site of sites) if (current().length === 0) await site.tried;
+    signal?.removeEventListener("abort", abort);
+    if (signal?.aborted === true) throw signal.reason;
     return {
       get instances() {
-        return instances;
+        return current();
       },
-      pick: () => pickByWeight(instances),
+      pick: () => pickByWeight(current()),
       close,
       [Symbol.asyncDispose]: close,
     };
@@ -109,24 +127,6 @@ export class Services {
       throw scope.signal.reason;
     } finally {
       scope.close();
-    }
-  }
-
-  async #keepWatching(
-    name: string,
-    options: InstanceFilter & { readonly signal: AbortSignal },
-    onChange: (instances: readonly Instance[]) => void,
-  ): Promise<void> {
-    for (let isReported = false; !options.signal.aborted; await sleep(RESTART_MS, options.signal)) {
-      try {
-        for await (const instances of this.watch(name, options)) {
-          isReported = false;
-          onChange(instances);
-        }
-      } catch (error) {
-        if (!isReported) this.#context.onError(toError(error));
-        isReported = true;
-      }
     }
   }
 }

@@ -1,0 +1,56 @@
+// The TypeScript client's `discover`, with failover to linked datacenters.
+import { afterEach, expect, test } from "bun:test";
+import { Konsul } from "../../../src/client/package.ts";
+import { until } from "../../until.ts";
+import { stopAgents } from "../agent.ts";
+import { link, startDatacenter } from "../linked.ts";
+
+afterEach(stopAgents);
+
+async function begin() {
+  const [west, east, north] = await Promise.all(["west", "east", "north"].map(async (name) => startDatacenter(name)));
+  for (const other of [east, north]) await link(other, west);
+  const errors = [];
+  const unanswered = [];
+  const send = async (url, request) =>
+    fetch(url, request).catch((cause: unknown) => {
+      unanswered.push(String(url));
+      throw cause;
+    });
+  const konsul = new Konsul({ addresses: [west.url], fetch: send, onError: (error) => errors.push(error) });
+  return { west, east, north, konsul, errors, unanswered, [Symbol.asyncDispose]: async () => konsul.close() };
+}
+
+const register = async (site, id: string) =>
+  site.call("PUT /register", { name: "web", id, address: "192.0.2.1", port: 80, ttl: "1h" });
+const untilPicked = async (web, id) => until(`${id} is picked`, () => web.pick()?.id ?? "none", { equals: id });
+
+test("it picks local instances first, then those of the first site that has one, and returns", async () => {
+  await using sites = await begin();
+  const { west, east, north, konsul, unanswered } = sites;
+  await Promise.all([register(east, "east"), register(north, "north")]);
+  const web = await konsul.services.discover("web", { failover: ["east", "north"] });
+  expect(web.instances.map(({ id }) => id)).toEqual(["east"]);
+  await register(west, "west");
+  await untilPicked(web, "west");
+  await west.call("DELETE /deregister/web?id=west");
+  await untilPicked(web, "east");
+  await east.stop();
+  await untilPicked(web, "north");
+
+  await west.stop();
+  await until("the client has noticed", () => unanswered.filter((url) => url.includes("dc=north")).length > 1);
+  expect(web.pick().id).toBe("north");
+});
+
+test("it starts while another site is down or not linked, and drops a site whose link is removed", async () => {
+  await using sites = await begin();
+  const { west, east, north, konsul, errors } = sites;
+  await Promise.all([east.stop(), register(north, "north")]);
+  const web = await konsul.services.discover("web", { failover: ["east", "nowhere", "north"] });
+  expect(web.pick().id).toBe("north");
+  expect(errors.map(({ code }) => code)).toContain("bad_request");
+  await west.call("DELETE /datacenters/north");
+  await untilPicked(web, "none");
+  expect(await konsul.services.discover("web", { failover: "east" }).catch(String)).toContain("failover");
+});
