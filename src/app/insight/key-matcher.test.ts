@@ -23,6 +23,7 @@ test.each([
   ["shop-web", "payments/shop/port", undefined],
   ["shop-web", "shop", undefined],
   ["shop-web", "/shop/port", undefined],
+  ["mirror-app", "konsul/mirror/app/", undefined],
   ["config-server", "config/shop-web/port", undefined],
 ])("%s has the key %s by: %s", (name, key, by) => {
   const match = keyMatcher({ names: [name], ofTeams: [name], services: () => SERVICES })(key);

@@ -16,6 +16,9 @@ export interface KeyOwners {
   readonly services: () => readonly string[];
 }
 
+/** A mirror writes its record there with each change, which never causes the failure of its service. */
+const MIRROR_RECORDS = "konsul/mirror/";
+
 /** Returns a function that tells to which name a key belongs; undefined: to none. */
 export function keyMatcher({ names, ofTeams, services }: KeyOwners): (key: string) => KeyMatch | undefined {
   const words = names.map(withOneSeparator);
@@ -26,6 +29,7 @@ export function keyMatcher({ names, ofTeams, services }: KeyOwners): (key: strin
     return wordsOf(path).some((word) => byFirstWord?.get(word)?.some((name) => containsWord(path, name)) === true);
   };
   return (key) => {
+    if (key.startsWith(MIRROR_RECORDS)) return undefined;
     const path = withOneSeparator(key);
     const name = names[words.findIndex((word) => containsWord(path, word))];
     if (name !== undefined) return { by: "name", name };
