@@ -12,6 +12,8 @@ import type { Many } from "./plan.ts";
 import type { Run, Step } from "./run.ts";
 import { writeOnce } from "./write.ts";
 
+const OPERATIONS_MAX = 128;
+
 /** @throws BulkError, or what the sender throws. `run` then has what was done. */
 export async function apply(sender: Sender, steps: Many<Step>, run: Run): Promise<void> {
   await run.settle();
@@ -26,8 +28,9 @@ export async function applyAtomically(sender: Sender, steps: readonly CheckedSte
 }
 
 /**
- * Writes the steps and `guard` in one transaction, whose only condition is that of `guard`. The run does not count
- * `guard`. Returns the index of the write, or undefined if that key has changed. @throws InputRejected, or as `apply`
+ * Writes the steps and `guard` in one transaction. The run does not count `guard`. Returns the index of the write, or
+ * undefined if that key has changed. The steps get their own conditions as far as the transaction has room, the last
+ * steps first, and one whose key has changed is left out. @throws InputRejected, ClusterFull, or as `apply`
  */
 export async function applyGuarded(
   sender: Sender,
@@ -86,12 +89,22 @@ class Writer {
 
   async guarded(steps: readonly CheckedStep[], guard: Step): Promise<number | undefined> {
     this.#run.beforeWrite();
-    const body = JSON.stringify({ operations: [...conditionsOf(guard), ...[guard, ...steps].flatMap(writesOf)] });
+    const writes = [guard, ...steps].flatMap(writesOf);
+    const conditions = [guard, ...steps.toReversed()].flatMap(conditionsOf).slice(0, OPERATIONS_MAX - writes.length);
+    const body = JSON.stringify({ operations: [...conditions, ...writes] });
     const reply = await this.#write({ method: "POST", path: "/kv/txn", body }, (index) => {
       for (const step of steps) this.#record(step, index);
     });
     if (reply.status < 300) return this.#run.indexes.at(-1);
-    if (bodyOf(reply).errors?.some(({ operation }) => operation === 0) === true) return undefined;
+    const { errors = [] } = bodyOf(reply);
+    const stale = new Set(errors.flatMap(({ operation }) => conditions[operation]?.key ?? []));
+    if (stale.has(guard.key)) return undefined;
+    for (const key of stale) this.#run.skip({ key, reason: "changed" });
+    if (stale.size > 0)
+      return this.guarded(
+        steps.filter(({ key }) => !stale.has(key)),
+        guard,
+      );
     throw [400, 413].includes(reply.status) ? new InputRejected(this.#sender.explain(reply)) : this.#failure(reply);
   }
 

@@ -9,5 +9,8 @@ export class NotApplied extends BulkError {}
 /** The agent has rejected a write for its keys or values, such as their size. */
 export class InputRejected extends BulkError {}
 
+/** The cluster is out of memory or disk space, and accepts only writes that delete. */
+export class ClusterFull extends BulkError {}
+
 /** The values of a file may be text, or base64 as Consul writes it. */
 export class UnclearFormat extends BulkError {}

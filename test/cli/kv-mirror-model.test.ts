@@ -1,4 +1,4 @@
-// Two mirrors between two secured clusters, with writers, local edits, kills and a cut link. Afterwards, every state in
+// Two mirrors between two secured clusters, with writers, moves, locks, local edits, kills and a cut link. Afterwards, every state in
 // the copy's history is compared with those of the source.
 import { connect, createServer } from "node:net";
 import { afterEach, expect, test } from "bun:test";
@@ -7,10 +7,27 @@ import { call, startCluster, startMachine, stopAgents, temporaryFolder, untilRea
 import { asAdmin, link } from "../api/linked.ts";
 import { SEED } from "../fuzz.ts";
 import { until } from "../until.ts";
-import { killMirrors, startMirror, tokenFiles, untilValues, valuesAt } from "./mirror.ts";
+import { killMirrors, startMirror, tokenFiles, valuesAt } from "./mirror.ts";
 
 const FAULTS = ["source's leader", "copy's leader", "mirror", "link", "mirror"];
 const WRITES_PER_FAULT = 12;
+/** Both sites write these: the first is locked at the source, the second in the copy, and the third is excluded. */
+const OWN_KEYS = ["east-leader", "west-leader", "site/name"];
+
+/** The values that the mirror must make equal. */
+async function sharedAt(site, prefix, more = "") {
+  const all = await valuesAt(site, prefix, more);
+  return all && Object.fromEntries(Object.entries(all).filter(([name]) => !OWN_KEYS.includes(name)));
+}
+
+async function untilShared(site, equals) {
+  await until("the copy has the source's keys", async () => sharedAt(site, "copy/"), { equals });
+}
+
+async function lock(site, key, value) {
+  const { id } = (await asAdmin(site, "POST /sessions", { ttl: "1h" })).body;
+  expect((await asAdmin(site, `PUT /kv/${key}?acquire=${id}`, value)).status).toBe(200);
+}
 
 afterEach(async () => {
   await killMirrors();
@@ -80,7 +97,7 @@ test.each([
   await link(east, west, { addresses: wan.addresses });
   const machine = await startMachine(west.peers, { datacenter: "west" });
   const files = await tokenFiles(east, west, ["app", "copy"], "mirror-app");
-  const words = `app copy --from-token-file ${files.source} --token-file ${files.copy} --service mirror-app`;
+  const words = `app copy --from-token-file ${files.source} --token-file ${files.copy} --service mirror-app --exclude /site`;
   const start = (at) => startMirror(words, at === 0 ? machine.url : west.nodes.map(({ url }) => url).join());
 
   /** By version. Each value is the version that has written it. */
@@ -93,15 +110,34 @@ test.each([
       someKey(from),
       from.chance(0.7) ? version : undefined,
     ]);
-    const changed = { ...Object.fromEntries(changes), version };
+    await commitSource({ ...Object.fromEntries(changes), version });
+  };
+  const commitSource = async (changed) => {
     states.push(JSON.parse(JSON.stringify({ ...states.at(-1), ...changed })));
     await east.commit(
       Object.entries(changed).map(([name, value]) => ({ op: value ? "set" : "delete", key: `app/${name}`, value })),
     );
   };
+  /** Renames up to ten keys in one transaction. Each keeps the rule that its value is its version. */
+  const moveInSource = async (from) => {
+    const version = String(states.length);
+    const names = Object.keys(states.at(-1))
+      .filter((name) => name.startsWith("k") && from.chance(0.3))
+      .slice(0, 10);
+    const moves = names.flatMap((name) => [
+      [name, undefined],
+      [`moved/${name}`, version],
+    ]);
+    await commitSource({ ...Object.fromEntries(moves), version });
+  };
   const work = async (from) => {
     for (let count = 0; count < WRITES_PER_FAULT; count += 1) {
-      await writeSource(from);
+      await (from.chance(0.2) ? moveInSource : writeSource)(from);
+      const [site, key] = from.pick([
+        [east, "app"],
+        [west, "copy"],
+      ]);
+      await site.commit([{ op: "set", key: `${key}/${from.pick(OWN_KEYS)}`, value: key }]);
       if (from.chance(0.3))
         localIndexes.add(await west.commit([{ op: "set", key: `copy/${someKey(from)}`, value: "local" }]));
       await Bun.sleep(from.between(0, 100));
@@ -109,8 +145,10 @@ test.each([
   };
 
   await writeSource(random);
+  await lock(east, "app/east-leader", "app");
+  await lock(west, "copy/west-leader", "copy");
   const mirrors = [start(0), start(1)];
-  await untilValues(west, "copy/", states.at(-1));
+  await untilShared(west, states.at(-1));
   const faults = {
     "source's leader": async () => east.restartLeader(),
     "copy's leader": async () => west.restartLeader(),
@@ -126,11 +164,11 @@ test.each([
   for (const [, name] of order) {
     await Promise.all([work(random.fork()), faults[name]()]);
     wan.cut(false);
-    await untilValues(west, "copy/", states.at(-1));
+    await untilShared(west, states.at(-1));
   }
   await mirrors[random.between(0, 2)].kill();
   await work(random.fork());
-  await untilValues(west, "copy/", states.at(-1));
+  await untilShared(west, states.at(-1));
 
   const { changes, next } = await until(
     "the history is read",
@@ -141,8 +179,8 @@ test.each([
   const { versions } = (await asAdmin(west, "GET /kv?key=konsul/mirror/copy/&versions&limit=1000")).body;
   const newest = new Map();
   for (const { modify_index: index, value: record } of versions.toReversed()) {
-    const copy = await valuesAt(west, "copy/", `&at=${index}`);
-    const source = await valuesAt(east, "app/", `&at=${JSON.parse(record).index}`);
+    const copy = await sharedAt(west, "copy/", `&at=${index}`);
+    const source = await sharedAt(east, "app/", `&at=${JSON.parse(record).index}`);
     expect(source).toEqual(states[Number(source.version)]);
     const mirrored = Object.entries(copy).filter(([, value]) => value !== "local");
     for (const [name, value] of [...mirrored, ["of the record", source.version]]) {
@@ -156,5 +194,12 @@ test.each([
   }
   const recordIndexes = new Set(versions.map(({ modify_index: index }) => index));
   expect(changes.filter(({ modify_index: index }) => !recordIndexes.has(index))).toEqual([]);
+  for (const name of OWN_KEYS) {
+    const own = (await asAdmin(west, `GET /kv/copy/${name}?versions&limit=1000`)).body.versions ?? [];
+    expect(
+      own.filter(({ value }) => value !== "copy"),
+      name,
+    ).toEqual([]);
+  }
   expect(localIndexes.size).toBeGreaterThan(0);
 });

@@ -26,6 +26,13 @@ const many = (prefix, count, value = "v") =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]));
 const failed = (text, code = 1) => ({ code, problems: expect.stringContaining(text) });
 
+/** Returns the function that releases the lock, and ends its session. */
+async function lock(site, key, behavior = "release") {
+  const { id } = (await site.call("POST /sessions", { ttl: "1h", behavior })).body;
+  await site.call(`PUT /kv/${key}?acquire=${id}`, "locked");
+  return async () => site.call(`DELETE /sessions/${id}`);
+}
+
 async function untilService(name, status, output, site = west) {
   const read = async () => (await asAdmin(site, `GET /services/${name}`)).body.instances ?? [];
   const is = (all) =>
@@ -103,19 +110,66 @@ describe.concurrent("one pass", () => {
     expect(await valuesAt(west, "none/")).toEqual({ a: "stays" });
   });
 
-  test("leaves out what ends with its holder, and fails for a local lock in its way", async () => {
-    const lock = async (site, key, behavior) => {
-      const { id } = (await site.call("POST /sessions", { ttl: "1h", behavior })).body;
-      await site.call(`PUT /kv/held/${key}?acquire=${id}`, "locked");
-    };
+  test("leaves a key alone while a session holds it at either site, and what ends with its holder", async () => {
+    await write(east, { "held/config": "1", "held/data": "first", "held/both": "first", "held/gone": "first" });
+    await once("held");
+    const releases = await Promise.all([
+      lock(east, "held/data"),
+      lock(east, "held/lock", "delete"),
+      lock(west, "held/both"),
+      lock(west, "held/gone"),
+      lock(west, "held/own-lock", "delete"),
+    ]);
     await east.call("PUT /kv/held/ttl?ttl=1h", "v");
-    await Promise.all([lock(east, "data", "release"), lock(east, "lock", "delete"), lock(west, "own-lock", "delete")]);
     await west.call("PUT /kv/held/own-ttl?ttl=1h", "v");
+    await write(east, { "held/both": "theirs", "held/gone": null, "held/job/last-run": new Date().toISOString() });
     expect((await once("held")).code).toBe(0);
-    expect(await valuesAt(west, "held/")).toEqual({ data: "locked", "own-lock": "locked", "own-ttl": "v" });
-    expect((await west.call("GET /kv/held/data")).body.session).toBeUndefined();
-    await write(east, { "held/own-lock": "theirs" });
-    expect(await once("held")).toMatchObject(failed('skipped: "held/own-lock"'));
+    const stays = { config: "1", "own-ttl": "v" };
+    const held = { data: "first", both: "locked", gone: "locked", "own-lock": "locked" };
+    expect(await valuesAt(west, "held/")).toEqual({ ...stays, ...held });
+    await Promise.all(releases.map(async (release) => release()));
+    expect((await once("held")).code).toBe(0);
+    expect(await valuesAt(west, "held/")).toEqual({ ...stays, data: "locked", both: "theirs" });
+  });
+
+  test("does not delete a key that was locked after its plan", async () => {
+    await write(east, { "taken/a": "1" });
+    await once("taken");
+    await Promise.all([write(west, { "taken/leader": "former" }), write(east, { "taken/a": "2" })]);
+    let locking;
+    using proxy = proxyOf(west, async (url) => {
+      if (url.pathname === "/kv/txn") await (locking ??= lock(west, "taken/leader"));
+    });
+    expect((await once("taken", { url: proxy.url.origin })).code).toBe(0);
+    expect(await valuesAt(west, "taken/")).toEqual({ a: "2", leader: "locked" });
+  });
+
+  test("leaves excluded keys alone on both sides, and needs a confirmation for other patterns", async () => {
+    await write(east, { "part/a": "1", "part/secrets/db": "east's", "part/site/name": "east", "part/b/x.key": "k" });
+    await write(west, { "part/site/name": "west" });
+    const flags = "--exclude secrets/ --exclude /site --exclude *.key";
+    expect((await once(`part ${flags}`)).code).toBe(0);
+    expect(await valuesAt(west, "part/")).toEqual({ a: "1", "site/name": "west" });
+    expect((await once("part --exclude *.key --exclude /site --exclude secrets/")).code).toBe(0);
+    for (const other of ["part", "part --exclude /site"])
+      expect(await once(other)).toMatchObject(failed("is a mirror of part/@east without"));
+    // Excluded keys do not hide that the source was emptied.
+    await write(east, { "part/a": null });
+    expect(await once(`part ${flags}`)).toMatchObject(failed("was emptied"));
+    expect((await once("part --exclude /site --yes")).code).toBe(0);
+    expect(await valuesAt(west, "part/")).toEqual({ "b/x.key": "k", "secrets/db": "east's", "site/name": "west" });
+  });
+
+  test("deletes first in a copy that is full", async () => {
+    const full = await startDatacenter("full", { "limits.max_state_bytes": "16MiB" });
+    await link(east, full);
+    const leaked = many("leak/big", 50, "v".repeat(500_000));
+    await write(east, { "leak/a": "1" });
+    for (const [key, value] of Object.entries(leaked)) await write(east, { [key]: value });
+    expect(await once("leak", full)).toMatchObject(failed("limits.max_state_bytes"));
+    await write(east, { ...many("leak/big", 50, null), "leak/a": "2", "leak/b": "v".repeat(500_000) });
+    expect(await once("leak", full)).toMatchObject({ code: 0 });
+    expect(Object.keys(await valuesAt(full, "leak/"))).toEqual(["a", "b"]);
   });
 
   test("copies a value that exceeds a transaction, and skips a key that the copy rejects", async () => {
@@ -168,7 +222,14 @@ describe.concurrent("one pass", () => {
     await write(east, { "behind/a": "old" });
     await once("behind");
     const origin = JSON.parse((await west.call("GET /kv?key=konsul/mirror/behind/")).body.value);
-    await write(west, { "behind/a": "new", "konsul/mirror/behind/": JSON.stringify({ ...origin, index: 1e9 }) });
+    const ahead = (record, index) => ({ "konsul/mirror/behind/": JSON.stringify({ ...record, index }) });
+    await write(west, { "behind/a": "new", ...ahead(origin, 1e9) });
+    expect(await once("behind")).toMatchObject(failed("was emptied, restored or replaced"));
+    // The source's index passes that of the record.
+    await write(
+      west,
+      ahead(JSON.parse((await west.call("GET /kv?key=konsul/mirror/behind/")).body.value), origin.index),
+    );
     expect(await once("behind")).toMatchObject(failed("was emptied, restored or replaced"));
     expect(await valuesAt(west, "behind/")).toEqual({ a: "new" });
     expect([(await once("behind --yes")).code, (await once("behind")).code]).toEqual([0, 0]);
@@ -216,20 +277,55 @@ describe.concurrent("a running mirror", () => {
     expect([(await once("promoted")).code, await valuesAt(west, "promoted/")]).toEqual([1, { a: "1" }]);
   });
 
-  test("follows no step of a large deletion that empties the source", async () => {
-    const values = many("", 3000);
-    await write(east, many("mass/", 3000));
+  test("follows no step of a deletion that empties the source", async () => {
+    const values = many("", 300);
+    await write(east, many("mass/", 300));
     await once("mass");
-    await write(east, many("mass/", 1500, null));
-    const seen = { lists: 0 };
+    await write(east, many("mass/", 30, null));
+    let lists = 0;
     using proxy = proxyOf(west, async (url) => {
-      // The rest goes between the first two plans.
-      if (url.search.includes("prefix=konsul") && !url.search.includes("dc=") && (seen.lists += 1) === 2)
-        await write(east, many("mass/", 3000, null));
+      // The others go between the first three plans.
+      if (!url.search.includes("prefix=konsul") || url.search.includes("dc=")) return;
+      lists += 1;
+      if (lists === 2 || lists === 3) await write(east, many("mass/", lists * 100, null));
     });
-    startMirror("mass --service mirror-mass", proxy.url.origin);
-    await untilService("mirror-mass", "critical", "3000 keys would be");
+    const mirror = startMirror("mass --service mirror-mass", proxy.url.origin);
+    await untilService("mirror-mass", "critical", "300 keys would be");
     expect(await valuesAt(west, "mass/")).toEqual(values);
+    expect(mirror.log()).toContain("200 keys would be deleted: waiting");
+  });
+
+  test("follows a change while single deletions go on after a large one", async () => {
+    await write(east, { ...many("trickle/", 200), "trickle/config": "1" });
+    await once("trickle");
+    await write(east, { ...many("trickle/", 100, null), "trickle/config": "2" });
+    let deleted = 100;
+    using proxy = proxyOf(west, async (url) => {
+      const isPlan = url.search.includes("prefix=konsul") && !url.search.includes("dc=");
+      if (isPlan && deleted < 110) await write(east, { [`trickle/${deleted++}`]: null });
+    });
+    expect((await once("trickle", { url: proxy.url.origin })).code).toBe(0);
+    expect([(await valuesAt(west, "trickle/")).config, deleted]).toEqual(["2", 102]);
+  });
+
+  test("passes beside an election at each site, and names once what it leaves out or deletes", async () => {
+    await write(east, { "lead/config": "1", "lead/cache": "v" });
+    const mirror = startMirror("lead --service mirror-lead", west.url);
+    await untilValues(west, "lead/", { config: "1", cache: "v" });
+    await lock(west, "lead/leader");
+    await lock(east, "lead/leader");
+    await east.call("PUT /kv/lead/cache?ttl=1h", "v");
+    for (const config of ["2", "3"]) {
+      await write(east, { "lead/config": config });
+      await untilValues(west, "lead/", { config, leader: "locked" });
+    }
+    await untilService("mirror-lead", "passing", "Following");
+    expect(
+      mirror
+        .log()
+        .match(/Skipped .*/g)
+        .toSorted((a, b) => a.localeCompare(b)),
+    ).toEqual(["Skipped lead/cache: it has a TTL", "Skipped lead/leader: it is or was a lock of a session"]);
   });
 
   test("writes no plan that another mirror has overtaken", async () => {

@@ -230,11 +230,17 @@ export const KV_COMMANDS: readonly Command[] = [
       { name: "from", value: "NAME", help: "the linked datacenter that has the keys (required)" },
       { name: "from-token-file", value: "FILE", help: "file with a token of that datacenter" },
       { name: "service", value: "NAME", help: "register this service, which passes while the copy is current" },
+      {
+        name: "exclude",
+        value: "GLOB",
+        help: "neither copy nor change the keys that match, at any depth; a leading / anchors the pattern",
+        isRepeatable: true,
+      },
       { name: "once", help: "make one pass, and exit" },
       DRY_RUN,
       { ...YES, help: "with --once: replace keys that are no mirror, or follow an emptied or restored source" },
     ],
-    note: "Changes in the copy are overwritten. Locks, and keys with a TTL or lease, are not copied.",
+    note: "Changes in the copy are overwritten. Keys with a TTL or lease are not copied, nor a key while it is locked at either site.",
     load: async () => (await import("../kv/mirror.ts")).mirror,
   }),
   agentCommand("watch", "Run a command or render templates whenever keys or services change", {

@@ -1,5 +1,5 @@
 // What one pass of a mirror must write. It compares two states, and so depends on no event or history of the source.
-import { plural, printable } from "../../base/index.ts";
+import { isLastRun, plural, printable } from "../../base/index.ts";
 import {
   bodyOf,
   compare,
@@ -14,6 +14,7 @@ import { keyPages, withQuery } from "../../client/index.ts";
 import { failure, withCommandErrors, type Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
+import type { PathTest } from "./file-keys.ts";
 import { storedKeys } from "./key-pages.ts";
 
 /** A copy's record has its prefix below this one. */
@@ -29,11 +30,15 @@ export interface Mirror {
   readonly name: string;
   readonly source: Side;
   readonly copy: Side;
+  /** Those of `--exclude`, sorted. The keys that match are left alone on both sides. */
+  readonly patterns: readonly string[];
+  readonly isExcluded: PathTest;
 }
 
 /** The value of a record: the source, and its state that the copy was last given. */
 interface Origin {
   readonly from: string;
+  /** That of the source's cluster. Empty once the source has gone back, so that no state continues this one. */
   readonly lineage: string;
   readonly index: number;
 }
@@ -48,6 +53,8 @@ export interface Plan extends Comparison {
   readonly copyIndex: number;
   /** Why the plan needs a confirmation. */
   readonly doubt: string | undefined;
+  /** The record to store in place of the plan, if the source's index has just been found below the copy's. */
+  readonly setback: Origin | undefined;
 }
 
 interface Records {
@@ -61,7 +68,7 @@ interface Source {
   /** Under their names in the copy. */
   readonly wanted: readonly Stored[];
   readonly leftOut: readonly Skipped[];
-  /** The lowest `create_index` of the wanted keys. A restore gives all of them a new one. */
+  /** The lowest `create_index` of its data, also if that is locked. A restore gives all keys a new one. */
   readonly oldestIndex: number;
   readonly index: number;
 }
@@ -70,31 +77,59 @@ interface Source {
 export async function planPass(mirror: Mirror): Promise<Plan> {
   const { name, source, copy } = mirror;
   const ours = await readRecords(copy);
-  const [theirs, { wanted, leftOut, oldestIndex, index }, all] = await Promise.all([
+  const [theirs, found, all] = await Promise.all([
     atSource(name, readRecords(source)),
     atSource(name, readSource(mirror)),
     Array.fromAsync(storedKeys(copy.client, copy.prefix)),
   ]);
   refuseOverlaps(mirror, ours, theirs);
+  const { oldestIndex, index } = found;
+  const hasData = oldestIndex < Infinity;
   const [record] = ours.overlapping;
   const before = originOf(record);
-  const origin = { from: `${source.prefix}@${name}`, lineage: theirs.lineage, index };
-  if (before?.from !== origin.from && wanted.length === 0)
+  const origin = { from: sourceName(mirror), lineage: theirs.lineage, index };
+  if (before?.from !== origin.from && !hasData)
     throw new CommandFailed(printable(`There is nothing to mirror at ${origin.from}. Check the prefix`));
-  const names = new Set(wanted.map(({ entry }) => entry.key));
-  const current = all.filter(({ entry }) => entry.ttl === undefined || names.has(entry.key));
-  const plan = await compare(current, wanted);
+  const own = all.filter(({ entry }) => !mirror.isExcluded(entry.key.slice(copy.prefix.length)));
+  const plan = await compareUnlocked(own, found);
   // A source that was started from an old copy of its disk keeps its lineage and its keys' indexes.
-  const isContinued = before?.lineage === origin.lineage && oldestIndex <= before.index && before.index <= index;
+  const isSameLineage = before?.lineage === origin.lineage;
+  const isContinued = isSameLineage && oldestIndex <= before.index && before.index <= index;
+  const doubt = doubtOf(plan, { prefix: copy.prefix, from: origin.from, before, isContinued });
   return {
     ...plan,
-    skipped: [...leftOut, ...plan.skipped],
     origin,
     recordIndex: record?.index ?? 0,
-    isRecordOutdated: before?.from !== origin.from || (!isContinued && wanted.length > 0),
+    isRecordOutdated: before?.from !== origin.from || (!isContinued && hasData),
     copyIndex: ours.index,
-    doubt: doubtOf(plan, { prefix: copy.prefix, from: origin.from, before, isContinued }),
+    doubt,
+    setback: doubt !== undefined && isSameLineage && before.index > index ? { ...before, lineage: "" } : undefined,
   };
+}
+
+/** The patterns are part of it, so that a mirror with others, or of a release without any, stops. */
+function sourceName({ name, source, patterns }: Mirror): string {
+  return `${source.prefix}@${name}${patterns.length === 0 ? "" : ` without ${JSON.stringify(patterns)}`}`;
+}
+
+/** While a session holds a key at either site, the copy's key stays as it is. So do the copy's own keys with a TTL. */
+async function compareUnlocked(own: readonly Stored[], { wanted, leftOut }: Source): Promise<Comparison> {
+  const locked = new Set([...own, ...wanted].filter(isLocked).map(keyOf));
+  const held = locked.union(new Set(leftOut.filter(({ reason }) => reason === "locked").map(({ key }) => key)));
+  const names = new Set(wanted.map(keyOf));
+  const isFree = (one: Stored): boolean => !held.has(keyOf(one));
+  const current = own.filter((one) => isFree(one) && (one.entry.ttl === undefined || names.has(keyOf(one))));
+  const plan = await compare(current, wanted.filter(isFree));
+  const skipped = [...plan.skipped, ...Array.from(locked, (key) => ({ key, reason: "locked" })), ...leftOut];
+  return { ...plan, skipped: [...new Map(skipped.map((one) => [one.key, one])).values()] };
+}
+
+function isLocked({ state }: Stored): boolean {
+  return state.session !== undefined;
+}
+
+function keyOf({ entry }: Stored): string {
+  return entry.key;
 }
 
 /** Says where a request has failed, and which flag has the token for that side. */
@@ -147,7 +182,7 @@ async function readRecords({ client, prefix }: Side): Promise<Records> {
   };
 }
 
-async function readSource({ source, copy }: Mirror): Promise<Source> {
+async function readSource({ source, copy, isExcluded }: Mirror): Promise<Source> {
   const found = { wanted: new Array<Stored>(), leftOut: new Array<Skipped>(), oldestIndex: Infinity, index: 0 };
   const parameters = { prefix: source.prefix, consistent: true };
   const pages = keyPages(source.client.transport, {
@@ -158,10 +193,11 @@ async function readSource({ source, copy }: Mirror): Promise<Source> {
   for await (const { at = 0, entries = [] } of withCommandErrors(pages)) {
     found.index = at;
     for (const fields of entries) {
+      const path = fields.key.slice(source.prefix.length);
+      if (isExcluded(path)) continue;
       if ("erased" in fields) throw new CommandFailed("A value was erased while it was read. Try again");
-      const key = copy.prefix + fields.key.slice(source.prefix.length);
-      const one = toStored({ ...fields, key });
-      const skipped = one.entry.ttl === undefined ? uncarried(one) : { key, reason: "ttl" };
+      const one = toStored({ ...fields, key: copy.prefix + path });
+      const skipped = whyLeftOut(one);
       if (skipped !== undefined) found.leftOut.push(skipped);
       else {
         found.wanted.push(one);
@@ -170,6 +206,14 @@ async function readSource({ source, copy }: Mirror): Promise<Source> {
     }
   }
   return found;
+}
+
+/** Why a key of the source belongs to that site, and is never copied. Undefined: it is data. */
+function whyLeftOut(one: Stored): Skipped | undefined {
+  const { key, value = "", ttl } = one.entry;
+  if (isLocked(one) && one.state.ephemeral !== false) return { key, reason: "locked" };
+  if (ttl !== undefined) return { key, reason: "ttl" };
+  return isLastRun(key, value) ? { key, reason: "lock_record" } : uncarried(one);
 }
 
 /** A value that no mirror has written counts as missing. */

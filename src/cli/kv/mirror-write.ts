@@ -5,6 +5,7 @@ import {
   apply,
   applyGuarded,
   check,
+  ClusterFull,
   InputRejected,
   Run,
   StepRejected,
@@ -17,7 +18,10 @@ import { RECORDS, type Plan } from "./mirror-plan.ts";
 /** The record takes two of a transaction's 128 operations, and some of its 1 MiB. */
 const BATCH = { countMax: 126, sizeMax: 2 ** 20 - 2 ** 13, sizeOf };
 
-/** Returns whether the plan was written to its end, which another process prevents by changing the record. @throws as `apply` */
+/**
+ * Returns whether the plan was written to its end. If not, it needs a new plan: another process has changed the record,
+ * or the copy was full and has got only the deletions. @throws as `apply`
+ */
 export async function writePass(given: Sender, prefix: string, plan: Plan, run: Run): Promise<boolean> {
   const sender = allowingLargeValues(given);
   const record = { key: RECORDS + prefix, value: JSON.stringify(plan.origin), flags: "0" };
@@ -52,8 +56,30 @@ export async function writePass(given: Sender, prefix: string, plan: Plan, run: 
       return half === 0 ? alone(first) : (await write(steps.slice(0, half))) && write(steps.slice(half));
     });
 
-  for await (const steps of batches(plan.steps, BATCH)) if (!(await write(steps))) return false;
+  const writeAll = async (all: readonly PlannedStep[]): Promise<boolean> => {
+    for await (const steps of batches(all, BATCH)) if (!(await write(steps))) return false;
+    return true;
+  };
+
+  try {
+    if (!(await writeAll(plan.steps))) return false;
+  } catch (cause) {
+    const deletions = plan.steps.filter(({ effect }) => effect === "deleted");
+    if (!(cause instanceof ClusterFull) || deletions.length === 0) throw cause;
+    await writeAll(deletions);
+    return false;
+  }
   return plan.isRecordOutdated && index === plan.recordIndex ? withRecord([]) : true;
+}
+
+/**
+ * Stores in the record that the source has gone back. Its index will pass the record's again, and the mirror must not
+ * continue by itself then. @throws as `apply`
+ */
+export async function recordSetback(sender: Sender, prefix: string, { setback, recordIndex }: Plan): Promise<void> {
+  if (setback === undefined) return;
+  const record = { key: RECORDS + prefix, value: JSON.stringify(setback), flags: "0" };
+  await applyGuarded(sender, [], { key: record.key, wanted: record, index: recordIndex }, new Run());
 }
 
 function sizeOf({ key, wanted }: PlannedStep): number {

@@ -6,10 +6,11 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { BulkChange, effectsText, keysText, skippedText } from "./bulk-change.ts";
-import { directoryPrefix } from "./file-keys.ts";
+import { directoryPrefix, exclusionOf } from "./file-keys.ts";
+import { LeftOutLog } from "./mirror-log.ts";
 import { atSource, planPass, RECORDS, type Mirror, type Plan, type Side } from "./mirror-plan.ts";
 import { MirrorService } from "./mirror-service.ts";
-import { writePass } from "./mirror-write.ts";
+import { recordSetback, writePass } from "./mirror-write.ts";
 import { senderOf } from "./sender.ts";
 
 /** The wait of a blocking query, and so the interval of heartbeats. */
@@ -17,7 +18,8 @@ const WAIT_MS = 10_000;
 /** A timer may fire a little early. */
 const TIMER_SLACK_MS = 100;
 const RETRY_MS = 5000;
-const MANY_DELETIONS = 1000;
+/** A deletion counts as under way while it grows by more than this between two plans. */
+const FEW_DELETIONS = 20;
 
 /** Makes the keys under a prefix equal to those of a linked datacenter, and keeps them so. */
 export async function mirror(args: ParsedArgs): Promise<number> {
@@ -38,7 +40,9 @@ function mirrorOf(args: ParsedArgs): Mirror {
   if ([from, to].some((prefix) => RECORDS.startsWith(prefix) || prefix.startsWith(RECORDS)))
     throw new UsageError(`A prefix must not be empty, or overlap ${RECORDS}`);
   const copy = { client: new Client(args), prefix: to };
-  return { name, source: { client: sourceClient(args.with("datacenter", name)), prefix: from }, copy };
+  const source = { client: sourceClient(args.with("datacenter", name)), prefix: from };
+  const patterns = [...new Set(args.all("exclude"))].toSorted();
+  return { name, source, copy, patterns, isExcluded: exclusionOf(patterns) };
 }
 
 function sourceClient(args: ParsedArgs): Client {
@@ -61,8 +65,10 @@ async function once(args: ParsedArgs, sides: Mirror): Promise<number> {
   change.run.countMany("unchanged", plan.unchanged);
   for (const one of plan.skipped) change.run.skip(one);
   if (change.isDryRun) for (const step of steps) change.run.countStep(step);
-  else if (doubt !== undefined && !args.has("yes")) throw new CommandFailed(refusal(doubt));
-  else
+  else if (doubt !== undefined && !args.has("yes")) {
+    await recordSetback(senderOf(client), prefix, plan);
+    throw new CommandFailed(refusal(doubt));
+  } else
     await change.perform(
       client,
       async (sender) => {
@@ -82,6 +88,7 @@ async function once(args: ParsedArgs, sides: Mirror): Promise<number> {
 
 async function follow(args: ParsedArgs, first: Mirror): Promise<never> {
   const service = new MirrorService(args.one("service"));
+  const leftOut = new LeftOutLog();
   let sides = first;
   for (let hasFailed = false; ;) {
     try {
@@ -89,7 +96,7 @@ async function follow(args: ParsedArgs, first: Mirror): Promise<never> {
       if (hasFailed) sides = mirrorOf(args);
       hasFailed = false;
       await service.check(sides.copy.client);
-      await passAndWait(sides, service);
+      await passAndWait(sides, service, leftOut);
     } catch (cause) {
       if (cause instanceof UsageError || !(cause instanceof CommandFailed || cause instanceof BulkError)) throw cause;
       hasFailed = true;
@@ -100,12 +107,14 @@ async function follow(args: ParsedArgs, first: Mirror): Promise<never> {
 }
 
 /** Returns when the next pass is due. */
-async function passAndWait(sides: Mirror, service: MirrorService): Promise<void> {
+async function passAndWait(sides: Mirror, service: MirrorService, leftOut: LeftOutLog): Promise<void> {
   const { client, prefix } = sides.copy;
   const startedAt = performance.now();
   const plan = await settledPlan(sides);
   const written: string[] = [];
   const run = new Run({ onCount: (_, key) => void written.push(key) });
+  leftOut.name(plan.skipped);
+  await recordSetback(senderOf(client), prefix, plan);
   const isDone = plan.doubt !== undefined || (await writePass(senderOf(client), prefix, plan, run));
   if (written.length > 0)
     say.info(printable(`Mirrored ${plural(written.length, "key")}: ${effectsText(run)}: ${keysText(written)}`));
@@ -124,12 +133,13 @@ async function passAndWait(sides: Mirror, service: MirrorService): Promise<void>
   while (!(await hasAnyChanged(sides, plan))) await tell();
 }
 
-/** A large recursive delete goes in steps, and may end with an empty source, which must stop the mirror. */
+/** A move or a recursive delete goes in steps, and may end with an empty source, which must stop the mirror. */
 async function settledPlan(sides: Mirror): Promise<Plan> {
-  for (let before = MANY_DELETIONS; ; await Bun.sleep(RETRY_MS)) {
+  for (let before = 0; ; await Bun.sleep(RETRY_MS)) {
     const plan = await planPass(sides);
     const count = plan.steps.filter(({ effect }) => effect === "deleted").length;
-    if (plan.doubt !== undefined || count <= before) return plan;
+    if (plan.doubt !== undefined || count <= before + FEW_DELETIONS) return plan;
+    say.info(`${plural(count, "key")} would be deleted: waiting until the deletions at the source have ended`);
     before = count;
   }
 }

@@ -14,6 +14,22 @@ test("every command has a rule, and a full cluster accepts each that is named as
   expect(rejected.filter((kind) => removal.test(kind))).toEqual([]);
 });
 
+test("a transaction that deletes an existing key may set one other, which grows by at most 16 bytes", () => {
+  const get = (name) => (Buffer.from(name).toString() === "missing" ? undefined : {});
+  const accepts = (...operations) => isAcceptedWhenFull({ kind: "kv-txn", operations }, { kv: { ...state.kv, get } });
+  const set = (name, bytes = 2016) => ({ op: "set", key: utf8(name), value: new Uint8Array(bytes) });
+  const remove = (name) => ({ op: "delete", key: utf8(name) });
+  expect(accepts(set("record"), remove("missing"), remove("a"))).toBe(true);
+  expect([
+    accepts(set("record", 2017), remove("a")),
+    accepts(set("missing", 1), remove("a")),
+    accepts(set("record"), set("other"), remove("a")),
+    accepts(set("record"), remove("missing")),
+    accepts(remove("record"), set("record")),
+    accepts(set("record")),
+  ]).not.toContain(true);
+});
+
 test("the list of a semaphore may only shrink", () => {
   const accepts = (changes) => {
     const cas = { verb: "cas", key, value: key, index: 5, flags: 0xe0f6_9a2b_aa41_4de0n, ...changes };

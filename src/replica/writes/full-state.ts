@@ -12,10 +12,13 @@ import {
 } from "../../fsm/index.ts";
 
 type State = Pick<KonsulFsm, "kv" | "acl">;
+type KvOperations = Extract<Command, { readonly kind: "kv-txn" }>["operations"];
 type Rule<Kind> = boolean | ((command: Extract<Command, { readonly kind: Kind }>, state: State) => boolean);
 
 /** A release may write a value of this size, an edit of a token as many details, and a stored result as many values. */
 const FREE_BYTES = 1024;
+/** A transaction that deletes may let one value grow by this much, such as a mirror's record of its progress. */
+const GROWTH_BYTES_MAX = 16;
 /** The flags by which Consul's clients mark the list of a semaphore's holders. */
 const SEMAPHORE_FLAGS = 0xe0f6_9a2b_aa41_4de0n;
 /** Leases are named by numbers and UUIDs, so none has this ID. */
@@ -29,7 +32,7 @@ const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
   "kv-set": false,
   "kv-delete": true,
   "kv-delete-prefix": true,
-  "kv-txn": ({ operations }) => operations.every(({ op }) => op !== "set"),
+  "kv-txn": ({ operations }, { kv }) => isMostlyDeleting(operations, kv),
   txn: ({ operations }, state) => operations.every((one) => isAcceptedVerb(one, state)),
   "etcd-txn": (txn) => operationsOf(txn).every((one) => one.kind !== "put" || one.put.lease === NO_LEASE),
   "etcd-copy": false,
@@ -154,11 +157,18 @@ function findsNothing(command: Command, { kv, sessions, services }: KonsulFsm): 
   return id === undefined ? services.list(name).next().done === true : services.get(name, id) === undefined;
 }
 
-/** Of a transaction without a `set`. It deletes nothing if one of its conditions fails. */
-function deletesSomething(
-  operations: Extract<Command, { readonly kind: "kv-txn" }>["operations"],
-  kv: State["kv"],
-): boolean {
+/** Whether a transaction sets nothing, or only one existing key to a hardly larger value while it deletes another. */
+function isMostlyDeleting(operations: KvOperations, kv: State["kv"]): boolean {
+  const [set, second] = operations.filter((one) => one.op === "set");
+  if (set === undefined) return true;
+  if (second !== undefined || kv.get(set.key) === undefined) return false;
+  if (set.value.length > kv.valueBytesOf(set.key) + GROWTH_BYTES_MAX) return false;
+  const name = byteText(set.key);
+  return operations.some(({ op, key }) => op === "delete" && byteText(key) !== name && kv.get(key) !== undefined);
+}
+
+/** Of a transaction that a full cluster accepts. It deletes nothing if one of its conditions fails. */
+function deletesSomething(operations: KvOperations, kv: State["kv"]): boolean {
   const deleted = new Set<string>();
   for (const one of operations) {
     const name = byteText(one.key);
