@@ -120,7 +120,10 @@ async function runLocked<Result>(
   void Promise.race([lock.session.lost, lock.takenAway]).then(lose);
   // Work that ignores its signal must not keep the session alive after the client has closed.
   const closed = new Scope(transport.options.signal);
-  closed.signal.addEventListener("abort", () => lock.session.abandon());
+  closed.signal.addEventListener("abort", () => {
+    lose("the client was closed, and the work did not end in time");
+    lock.session.abandon();
+  });
   try {
     const signal = beforeEachRead(scope.signal, readClock);
     signal.throwIfAborted();

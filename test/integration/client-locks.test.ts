@@ -24,6 +24,20 @@ describe("a lock of the library", () => {
   const connect = (through = fetch, token?: string, url = agent.url) =>
     new Konsul({ addresses: [url], timeout: "60s", fetch: through, token, onError: () => {} });
 
+  test("work that outlasts close fails, and work that ends before keeps its result", async () => {
+    const patient = connect();
+    expect(await patient.withLock("closed/soon", {}, () => (void patient.close(), "done"))).toBe("done");
+
+    // The time limit of close is also that of each request, which a busy machine can miss.
+    const outcome = async () => {
+      await using konsul = new Konsul({ addresses: [agent.url], timeout: "1s", onError: () => {} });
+      const held = konsul.withLock(`closed/${crypto.randomUUID()}`, { ttl: "1m" }, async () => konsul.close());
+      return await held.then(() => "resolved").catch(({ code }) => code);
+    };
+    const isDecided = (code: string) => ["resolved", "lock_lost"].includes(code);
+    expect(await until("the work has run", outcome, { is: isDecided })).toBe("lock_lost");
+  });
+
   test("a lock keeps the value, flags and TTL of its key: when it is acquired, released and lost", async () => {
     await using konsul = connect();
     const lose = async (key: string, signal: AbortSignal) => {
