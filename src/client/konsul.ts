@@ -22,6 +22,7 @@ export interface KonsulOptions {
   /**
    * Agents of one cluster, as URLs or HOST:PORT. The client uses the first that responds, until that one fails.
    * Default: the comma-separated list in `KONSUL_HTTP_ADDR`, or `http://127.0.0.1:8888`.
+   * HOST:PORT means HTTPS if `KONSUL_CA_CERT` is set, and HTTP otherwise.
    */
   readonly addresses?: readonly string[] | undefined;
   /**
@@ -138,7 +139,8 @@ function addressesOf({ addresses }: KonsulOptions): readonly string[] {
 /** Runtimes differ in what they do with credentials in a URL, and some print them in errors. */
 function parse(list: string, source: string): readonly string[] {
   if (list.includes("@")) throw new TypeError(`${source} must not contain credentials: use the option token`);
-  return parseAddresses(list, source);
+  // Whoever names a CA expects TLS, and the token must not travel in clear text.
+  return parseAddresses(list, source, (variable("KONSUL_CA_CERT") ?? "") === "" ? "http" : "https");
 }
 
 function tokenOf({ token, login }: KonsulOptions): TokenSource | undefined {
