@@ -8,7 +8,7 @@ const ENTRY = "./dist/client/package";
 const COMMONJS_ENTRY = "./commonjs/client/package";
 const README = `# konsul-client
 
-The TypeScript client for Konsul, for Node.js 20.4 and later, Bun and Deno. It has no dependencies.
+The TypeScript client for Konsul, for Node.js 26 and later, Bun and Deno. It has no dependencies.
 
 \`\`\`ts
 import { Konsul } from "konsul-client";
@@ -53,7 +53,7 @@ function manifestOf(version: string): object {
     main: `${COMMONJS_ENTRY}.js`,
     exports: {
       ".": {
-        // Where `require` can load an ES module, a program gets one copy of the error classes.
+        // Node.js and Bun require the ES module, so a program gets one copy of the error classes. CommonJS is for Jest.
         "module-sync": `${ENTRY}.js`,
         bun: `${ENTRY}.js`,
         require: { types: `${COMMONJS_ENTRY}.d.ts`, default: `${COMMONJS_ENTRY}.js` },
@@ -63,11 +63,11 @@ function manifestOf(version: string): object {
       "./package.json": "./package.json",
     },
     sideEffects: false,
-    engines: { node: ">=20.4" },
+    engines: { node: ">=26" },
   };
 }
 
-/** The project's libraries are those of the web and of Node.js 20, so anything else fails here. */
+/** The project's libraries are those of the language and the web, so an API of one runtime fails here. */
 function compile(root: string, into: string, flags: readonly string[]): void {
   const project = join(root, "src", "client", "tsconfig.package.json");
   run([process.execPath, join(root, "node_modules", ".bin", "tsc"), "-p", project, "--outDir", into, ...flags]);

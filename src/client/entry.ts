@@ -34,12 +34,8 @@ export function valueFields(bytes: Uint8Array): Pick<KeyEntry, "value" | "value_
   try {
     return { value: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes) };
   } catch {
-    return { value_base64: toBase64(bytes) };
+    return { value_base64: bytes.toBase64() };
   }
-}
-
-export function toBase64(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
 /** Tells versions apart. The index alone does not, because another cluster can have the same one. */
@@ -64,7 +60,7 @@ class StoredEntry implements Entry {
 
   bytes(): Uint8Array {
     if (this.#base64 === undefined) return new TextEncoder().encode(this.value);
-    return Uint8Array.from(atob(this.#base64), (character) => character.charCodeAt(0));
+    return Uint8Array.fromBase64(this.#base64);
   }
 
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters

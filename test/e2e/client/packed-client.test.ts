@@ -57,8 +57,8 @@ beforeAll(async () => {
     }`;
   writeFileSync(join(project, "whole.ts"), example + functions);
   writeFileSync(join(project, "rest.ts"), example.replace(/^for await.*$/m, "") + functions);
-  // Node.js 20 has no `await using`. This also checks the declarations, with no types but those of the web.
-  run([...TSC, "--strict", "--target", "es2022", "--module", "nodenext", "--outDir", "out", "whole.ts", "rest.ts"]);
+  // This checks the declarations, with no types but those of the web.
+  run([...TSC, "--strict", "--target", "esnext", "--module", "nodenext", "--outDir", "out", "whole.ts", "rest.ts"]);
 });
 afterAll(cleanUp);
 
@@ -67,8 +67,7 @@ test.if(requires("node"))("a CommonJS program compiles, and runs where require l
     new Konsul({ addresses: ["${single.url}"] }).withLock("commonjs", {}, () => console.log("held"));`;
   writeFileSync(join(project, "old.cts"), program);
   run([...TSC, "--strict", "--target", "es2022", "--module", "node16", "--outDir", "out", "old.cts"]);
-  const canRequire = run(["node", "-p", "process.features.require_module"]).trim() === "true";
-  expect(run(["node", ...(canRequire ? ["--no-experimental-require-module"] : []), "out/old.cjs"])).toBe("held\n");
+  expect(run(["node", "--no-experimental-require-module", "out/old.cjs"])).toBe("held\n");
 });
 
 describe.each(Object.entries(RUNTIMES))("%s", (name, runtime) => {
