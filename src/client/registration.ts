@@ -12,7 +12,10 @@ export interface ServiceDefinition {
    * NAME-ADDRESS-PORT if a live instance with another address or port has that ID.
    */
   readonly id?: string | undefined;
-  /** Default: the address of the agent. Required if the client has several `addresses`. */
+  /**
+   * Default: the address of the agent, which is right only if that runs on this host. So set it if the client calls a
+   * remote server or a load balancer. Required if the client has several `addresses`.
+   */
   readonly address?: string | undefined;
   readonly port: number;
   readonly tags?: readonly string[] | undefined;
