@@ -26,6 +26,6 @@ export function checkBootstrapOrigin({ replica, access, bootstrapHosts }: Server
   if (!bootstrapHosts.isOwnName(hostname))
     throw new ApiError(
       "permission_denied",
-      `The bootstrap token is not created under the host name ${hostname}: use localhost, or an IP address of this server`,
+      `The bootstrap token is not created under the host name ${hostname}: use localhost, or an IP address of this server. If its certificate has neither, add --tls-server-name ${hostname}`,
     );
 }
