@@ -1,6 +1,7 @@
 // A request without an ID means the instance that is named like its service, and never somebody else's.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
+import { until } from "../until.ts";
 import { startCluster, startMachine, stopAgents, untilCaughtUp } from "./agent.ts";
 
 let cluster;
@@ -8,7 +9,7 @@ let client;
 let otherClient;
 
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startCluster({ "checks.allow": ["127.0.0.0/8"] });
   client = await startMachine(cluster.peers, { "raft.node_name": "app-1" });
   otherClient = await startMachine(cluster.peers, { "raft.node_name": "app-2" });
 });
@@ -31,8 +32,33 @@ describe("a registration at a server without an ID", () => {
     expect((await register(cluster.followers[0], "pg", { port: 81 })).status).toBe(200);
     expect((await register(cluster.followers[0], "pg", { id: "pg", address: "10.0.0.3" })).status).toBe(200);
     await cluster.leader.call("PUT /services/pg/maintenance?enable=true");
-    expect((await register(cluster.followers[0], "pg", { address: "10.0.0.4" })).status).toBe(200);
-    expect(await listed("pg", "address")).toEqual(["10.0.0.4"]);
+    expect((await register(cluster.followers[0], "pg", { address: "10.0.0.4" })).status).toBe(409);
+    expect(await listed("pg", "address")).toEqual(["10.0.0.3"]);
+  });
+
+  test("does not replace an instance whose check has no result yet", async () => {
+    const Check = { CheckID: "service:new", ServiceID: "new", Name: "ttl", Status: "critical" };
+    const entry = { Node: "host", Address: "10.0.0.1", Service: { Service: "new", Port: 80 } };
+    for (const Output of ["", "not checked yet"]) {
+      await cluster.leader.call("PUT /v1/catalog/register", { ...entry, Check: { ...Check, Output } });
+      expect(await listed("new", "status")).toEqual(["critical"]);
+      expect((await register(cluster.followers[0], "new", { address: "10.0.0.2" })).body.reason).toBe("taken");
+      const renewed = await cluster.leader.call("PUT /heartbeat/new?id=new&address=10.0.0.2");
+      expect(renewed.body.reason).toBe("replaced");
+    }
+  });
+
+  test.each([
+    ["expired", () => ({ ttl: "1s", deregister_after: "1h" })],
+    [
+      "failed",
+      () => ({ address: "127.0.0.1", checks: [{ http: `${cluster.leader.url}/no-such-page`, interval: "1s" }] }),
+    ],
+  ])("replaces an instance that has %s", async (name, fields) => {
+    expect((await register(cluster.leader, name, fields())).status).toBe(200);
+    const replace = async () => (await register(cluster.followers[0], name, { address: "10.0.0.2" })).status;
+    await until("it is replaced", replace, { equals: 200 });
+    expect(await listed(name, "address")).toEqual(["10.0.0.2"]);
   });
 
   test("succeeds for one of several hosts that register at once", async () => {

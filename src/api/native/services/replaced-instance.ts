@@ -1,5 +1,5 @@
 import { ApiError, badRequest, noInstance, type Context } from "../../../app/index.ts";
-import { overallStatus } from "../../../fsm/index.ts";
+import { isKnownStatus, isMaintenance, type CheckRow } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
 
@@ -15,8 +15,9 @@ export const ENDPOINT = [
 export function rejectTaken({ replica }: Context, name: string, address: string): void {
   const { registry, services } = replica.fsm;
   const row = services.get(name, name);
-  if (row === undefined || row.address === address || overallStatus(row) === "critical") return;
-  if (registry.instance(name, name)?.node.kind === "machine") return;
+  if (row === undefined || row.address === address) return;
+  const placed = registry.instance(name, name);
+  if (placed === undefined || placed.node.kind === "machine" || placed.checks.some(hasFailed)) return;
   const message = `The instance ${name} is registered at ${row.address}, and nothing was changed. Give each instance its own ID, or pass the ID ${name} to replace that one`;
   throw new ApiError("conflict", message, { fields: { reason: "taken", name, id: name } });
 }
@@ -35,7 +36,18 @@ export function rejectReplaced(
   if (id === undefined) throw badRequest("id", "is required with address or port");
   const row = replica.fsm.services.get(name, id);
   if (row === undefined || ((address ?? row.address) === row.address && (port ?? row.port) === row.port)) return;
-  if (row.status === "critical") throw noInstance(name, id);
+  const checks = replica.fsm.registry.instance(name, id)?.checks ?? [];
+  if (row.status === "critical" && checks.some(hasFailed)) throw noInstance(name, id);
   const message = `The instance ${id} of ${name} was replaced by one with another address or port: give each its own ID`;
   throw new ApiError("conflict", message, { fields: { reason: "replaced", name, id } });
+}
+
+/**
+ * Whether an instance's check shows that it is dead: its TTL has expired, or it has run and failed. A maintenance is
+ * critical too, and so is a check without a result, which Consul's API registers with an empty output.
+ */
+function hasFailed(check: CheckRow): boolean {
+  const { service, status, output, createIndex, modifyIndex } = check;
+  if (service === "" || status !== "critical" || isMaintenance(check)) return false;
+  return output === "" ? modifyIndex > createIndex : isKnownStatus(output);
 }
