@@ -132,6 +132,28 @@ describe.concurrent("one pass", () => {
     expect(await valuesAt(west, "held/")).toEqual({ ...stays, data: "locked", both: "theirs" });
   });
 
+  test("stops if a move leaves only the key of an election, also after its release", async () => {
+    await write(east, { "left/a": "1", "left/b": "2" });
+    const release = await lock(east, "left/leader");
+    await once("left");
+    await run("kv move left/ moved/ --yes", east);
+    expect(await once("left")).toMatchObject(failed("was emptied"));
+    await release();
+    expect(await once("left")).toMatchObject(failed("was emptied"));
+    expect(await valuesAt(west, "left/")).toEqual({ a: "1", b: "2" });
+    await run("kv move moved/ left/ --yes", east);
+    expect((await once("left")).code).toBe(0);
+  });
+
+  test("follows a change while the source's oldest key is locked", async () => {
+    await write(east, { "oldest/a": "1", "oldest/b": "1" });
+    await once("oldest");
+    await lock(east, "oldest/a");
+    await write(east, { "oldest/b": null, "oldest/c": "1" });
+    expect((await once("oldest")).code).toBe(0);
+    expect(await valuesAt(west, "oldest/")).toEqual({ a: "1", c: "1" });
+  });
+
   test("does not delete a key that was locked after its plan", async () => {
     await write(east, { "taken/a": "1" });
     await once("taken");

@@ -38,7 +38,7 @@ export interface Mirror {
 /** The value of a record: the source, and its state that the copy was last given. */
 interface Origin {
   readonly from: string;
-  /** That of the source's cluster. Empty once the source has gone back, so that no state continues this one. */
+  /** That of the source's cluster. Empty after a setback, so that no state continues this one. */
   readonly lineage: string;
   readonly index: number;
 }
@@ -53,7 +53,7 @@ export interface Plan extends Comparison {
   readonly copyIndex: number;
   /** Why the plan needs a confirmation. */
   readonly doubt: string | undefined;
-  /** The record to store in place of the plan, if the source's index has just been found below the copy's. */
+  /** The record to store in place of the plan, if the doubt would otherwise end without a confirmation. */
   readonly setback: Origin | undefined;
 }
 
@@ -95,7 +95,11 @@ export async function planPass(mirror: Mirror): Promise<Plan> {
   // A source that was started from an old copy of its disk keeps its lineage and its keys' indexes.
   const isSameLineage = before?.lineage === origin.lineage;
   const isContinued = isSameLineage && oldestIndex <= before.index && before.index <= index;
-  const doubt = doubtOf(plan, { prefix: copy.prefix, from: origin.from, before, isContinued });
+  // A move leaves locked keys behind, such as that of an election. They do not hide that the source was emptied.
+  const hasOnlyLocks = hasData && found.wanted.every(isLocked);
+  const known = { prefix: copy.prefix, from: origin.from, before, isContinued: isContinued && !hasOnlyLocks };
+  const doubt = doubtOf(plan, known);
+  const isSetBack = isSameLineage && (before.index > index || (hasOnlyLocks && before.from === origin.from));
   return {
     ...plan,
     origin,
@@ -103,7 +107,7 @@ export async function planPass(mirror: Mirror): Promise<Plan> {
     isRecordOutdated: before?.from !== origin.from || (!isContinued && hasData),
     copyIndex: ours.index,
     doubt,
-    setback: doubt !== undefined && isSameLineage && before.index > index ? { ...before, lineage: "" } : undefined,
+    setback: doubt !== undefined && isSetBack ? { ...before, lineage: "" } : undefined,
   };
 }
 

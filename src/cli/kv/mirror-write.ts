@@ -73,8 +73,8 @@ export async function writePass(given: Sender, prefix: string, plan: Plan, run: 
 }
 
 /**
- * Stores in the record that the source has gone back. Its index will pass the record's again, and the mirror must not
- * continue by itself then. @throws as `apply`
+ * Stores in the record that the source has gone back, or has only locked keys left. Its index will pass the record's
+ * again, or a lock will be released, and the mirror must not continue by itself then. @throws as `apply`
  */
 export async function recordSetback(sender: Sender, prefix: string, { setback, recordIndex }: Plan): Promise<void> {
   if (setback === undefined) return;
