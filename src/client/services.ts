@@ -95,11 +95,12 @@ export class Services {
     const first = await this.#first(name, filter, signal);
     signal?.throwIfAborted();
     const scope = this.#context.scope();
+    const local = new LiveList(this.#context, { path, read: readInstances, first, signal: scope.signal });
     const sites = [
-      new LiveList(this.#context, { path, read: readInstances, first, signal: scope.signal }),
+      local,
       ...otherPaths.map((one) => new LiveList(this.#context, { path: one, read: readInstances, signal: scope.signal })),
     ];
-    const current = (): readonly Instance[] => sites.find(({ items }) => items.length > 0)?.items ?? [];
+    const current = (): readonly Instance[] => (sites.find(({ items }) => items.length > 0) ?? local).items;
     const close = async (): Promise<void> => {
       scope.abort();
       await Promise.all(sites.map(async ({ ended }) => ended));

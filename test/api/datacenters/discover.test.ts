@@ -52,5 +52,7 @@ test("it starts while another site is down or not linked, and drops a site whose
   expect(errors.map(({ code }) => code)).toContain("bad_request");
   await west.call("DELETE /datacenters/north");
   await untilPicked(web, "none");
+  // A program may notice a change by the list's identity.
+  expect(web.instances).toBe(web.instances);
   expect(await konsul.services.discover("web", { failover: "east" }).catch(String)).toContain("failover");
 });
