@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import { Konsul } from "../../../src/client/package.ts";
 import { until } from "../../until.ts";
 import { stopAgents } from "../agent.ts";
-import { link, startDatacenter } from "../linked.ts";
+import { asAdmin, link, startDatacenter, startLinked } from "../linked.ts";
 
 afterEach(stopAgents);
 
@@ -22,7 +22,7 @@ async function begin() {
 }
 
 const register = async (site, id: string) =>
-  site.call("PUT /register", { name: "web", id, address: "192.0.2.1", port: 80, ttl: "1h" });
+  asAdmin(site, "PUT /register", { name: "web", id, address: "192.0.2.1", port: 80, ttl: "1h" });
 const untilPicked = async (web, id) => until(`${id} is picked`, () => web.pick()?.id ?? "none", { equals: id });
 
 test("it picks local instances first, then those of the first site that has one, and returns", async () => {
@@ -55,4 +55,38 @@ test("it starts while another site is down or not linked, and drops a site whose
   // A program may notice a change by the list's identity.
   expect(web.instances).toBe(web.instances);
   expect(await konsul.services.discover("web", { failover: "east" }).catch(String)).toContain("failover");
+});
+
+test("a local token reads the other site, and without its permission only the local list stays", async () => {
+  const { east, west } = await startLinked({ "acl.enabled": true });
+  const { body } = await asAdmin(west, "POST /acl/tokens", { service_identities: [{ name: "app" }] });
+  const errors = [];
+  await using konsul = new Konsul({ addresses: [west.url], token: body.secret, onError: (one) => errors.push(one) });
+  await register(east, "east");
+  const remote = await konsul.services.discover("web", { failover: ["east"] });
+  expect(remote.pick().id).toBe("east");
+  await asAdmin(west, "PUT /register", { name: "db", id: "db", port: 80, ttl: "1h" });
+  const local = await konsul.services.discover("db");
+  await asAdmin(west, `PUT /acl/tokens/${body.accessor_id}`, { service_identities: [] });
+  await untilPicked(remote, "none");
+  await until("all three watches have failed", () => errors.length >= 3);
+  expect(local.pick().id).toBe("db");
+});
+
+test("its signal ends the wait for a site that does not respond", async () => {
+  const west = await startDatacenter("west");
+  const call = new AbortController();
+  const send = async (url, request) => {
+    if (!url.includes("dc=east")) return fetch(url, request);
+    const ended = new Promise((resolve) => request.signal.addEventListener("abort", resolve));
+    call.abort("given up");
+    await ended;
+    throw request.signal.reason;
+  };
+  const errors = [];
+  await using konsul = new Konsul({ addresses: [west.url], fetch: send, onError: (one) => errors.push(one) });
+  const failure = await konsul.services.discover("web", { failover: ["east"], signal: call.signal }).catch(String);
+  expect([failure, errors]).toEqual(["given up", []]);
+  await using forwarding = new Konsul({ addresses: [west.url], datacenter: "east" });
+  expect(await forwarding.services.discover("web", { failover: ["north"] }).catch(String)).toContain("needs a client");
 });
