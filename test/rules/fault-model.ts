@@ -55,6 +55,7 @@ export const FAULT_TESTS: Readonly<Record<string, readonly Proof[]>> = {
     ["test/e2e/identity.test.ts", "neither of the two counts until one is gone"],
   ],
   "A leader contradicts entries that a server knows to be committed": [DIVERGED],
+  "A bug gives a server different data": [["test/api/different-data.test.ts", "a follower that differs exits"]],
   "A second cluster of one server is reached by its former cluster": [
     SECOND_CLUSTER,
     ["test/api/second-cluster.test.ts", "although its server has been removed"],
