@@ -1,4 +1,4 @@
-import { statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { connectionOf } from "../agent-api/connection.ts";
@@ -31,7 +31,7 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     throw new UsageError("--from or --from-etcd is required: the address of the Consul or etcd cluster to copy from");
   const given = consul ?? etcd ?? "";
   // A bare word may be a host, whatever files there are.
-  if (/[/.]/.test(given) && statSync(given, { throwIfNoEntry: false })?.isFile() === true)
+  if (/[/.]/.test(given) && existsSync(given) && statSync(given).isFile())
     throw new UsageError(
       printable(`${given} is a file. Restore a snapshot into a temporary Consul or etcd, and give that one's address`),
     );
