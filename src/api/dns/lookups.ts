@@ -42,7 +42,7 @@ export interface FoundNode {
   readonly kind: "node";
   readonly name: string;
   readonly host: string;
-  /** As that of an instance. */
+  /** The tagged address of the other IP version, if there is one. */
   readonly otherHost?: string | undefined;
   readonly meta: readonly (readonly [key: string, value: string])[];
 }

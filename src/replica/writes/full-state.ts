@@ -167,7 +167,7 @@ function isMostlyDeleting(operations: KvOperations, kv: State["kv"]): boolean {
   return operations.some(({ op, key }) => op === "delete" && byteText(key) !== name && kv.get(key) !== undefined);
 }
 
-/** Of a transaction that a full cluster accepts. It deletes nothing if one of its conditions fails. */
+/** Whether a transaction that a full cluster accepts deletes a key. It does not if one of its conditions fails. */
 function deletesSomething(operations: KvOperations, kv: State["kv"]): boolean {
   const deleted = new Set<string>();
   for (const one of operations) {
