@@ -7,6 +7,8 @@ const NOT_CONNECTED_TEXT = /client error \(Connect\)|^bad port$|^Proxy response 
 /** The same for a certificate that either side rejects. */
 const TLS_FAILED = /CERT|VERIFY|ALTNAME|ALERT_UNKNOWN_CA/;
 const TLS_FAILED_TEXT = /invalid peer certificate|received fatal alert/;
+const TLS_HINT =
+  " (a TLS certificate is not trusted: for a private CA, set NODE_EXTRA_CA_CERTS, or DENO_CERT for Deno)";
 
 export interface ConnectionFailure {
   readonly url: string;
@@ -35,7 +37,7 @@ export class ConnectionError extends KonsulError {
     const systemCode = codes.find((code) => typeof code === "string") ?? "";
     const reason = timeoutMs === undefined ? systemCode || (chain.at(-1)?.message ?? String(cause)) : undefined;
     const from = probed === undefined ? new URL(url).origin : `any of ${probed.join(", ")}`;
-    const hint = isTlsFailure(cause) ? " (a TLS certificate is not trusted)" : "";
+    const hint = isTlsFailure(cause) ? TLS_HINT : "";
     const message = `No response from ${from}${reason === undefined ? ` within ${timeoutMs} ms` : `: ${reason}`}${hint}`;
     super("unreachable", message, { requestId, cause });
     const isUnconnected = NOT_CONNECTED.test(systemCode) || chain.some((one) => NOT_CONNECTED_TEXT.test(one.message));

@@ -35,3 +35,13 @@ test.each([
   expect(await originOf()).toBe(origin);
   if (address !== "") expect(await originOf([address])).toBe(origin);
 });
+
+test("a failed verification says how to trust a CA", async () => {
+  const cause = Object.assign(new Error("mock"), { code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" });
+  await using konsul = new Konsul({
+    addresses: ["https://127.0.0.2"],
+    timeout: "1s",
+    fetch: async () => Promise.reject(cause),
+  });
+  expect(await konsul.kv.get("a").catch(String)).toContain("NODE_EXTRA_CA_CERTS");
+});
