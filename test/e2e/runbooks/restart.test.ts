@@ -25,7 +25,7 @@ const RESTART = `cd /etc/konsul
 /** Without the pauses, which are for callers and for applications that start or fail slowly. */
 const DEPLOY = testedBlock("reference/deploys.md", "deploy")
   .replaceAll(/sleep \d+/g, "true")
-  .replace("--retry 30", "--retry 0")
+  .replace("seq 30", "seq 1")
   .replace("8888/health/live", "8080/");
 
 const WATCH = testedBlock("reference/deploys.md", "restart").replace(
@@ -47,7 +47,8 @@ function allServe(value: string): Block {
   );
 }
 
-const DEPLOY_ONCE = "konsul lock web/locks/deploy -- bash /etc/konsul/deploy.sh bash /etc/konsul/restart.sh";
+const DEPLOY_SCRIPT = "bash /etc/konsul/deploy.sh bash /etc/konsul/restart.sh";
+const DEPLOY_ONCE = `konsul lock web/locks/deploy -- ${DEPLOY_SCRIPT}`;
 
 const SET_UP = step(`konsul init --servers 10.0.1.10 --out prod && konsul scripts
     sh push.sh prod/server.yaml restart 10.0.1.10
@@ -84,23 +85,21 @@ const STEPS = [
   allServe("200"),
 ];
 
-/** The same application, which registers itself when it starts, and deregisters when it stops. */
-const SELF_REGISTERING = `${APPLICATION}
-const konsul = (...words) => Bun.spawnSync(["konsul", "service", ...words]);
-konsul("register", "web", "--port", "8080");
+/** An application with this code registers itself when it starts, and deregisters when it stops. */
+const REGISTRATION = `const konsul = (...words) => Bun.spawnSync(["konsul", "service", ...words]);
+konsul("register", "web", "--address", "127.0.0.1", "--port", "8080");
 process.on("SIGTERM", () => { konsul("deregister", "web"); process.exit(0); });`;
+
+const RESTART_UNTIL_REGISTERED = RESTART.replace(
+  "curl -so /dev/null http://127.0.0.1:8080/ ||",
+  "konsul cluster wait --service web --id web --timeout 0s ||",
+);
 
 /** A broken release on the first host leaves no instance there, and no maintenance. */
 const SELF_REGISTERING_STEPS = [
   SET_UP,
-  file("application.js", SELF_REGISTERING),
-  file(
-    "restart.sh",
-    RESTART.replace(
-      "curl -so /dev/null http://127.0.0.1:8080/ ||",
-      "konsul cluster wait --service web --id web --timeout 0s ||",
-    ),
-  ),
+  file("application.js", `${APPLICATION}\n${REGISTRATION}`),
+  file("restart.sh", RESTART_UNTIL_REGISTERED),
   file("deploy.sh", DEPLOY),
   step("export KONSUL_TOKEN=$(cat prod/web-token); bash /etc/konsul/restart.sh", HOSTS),
   allServe("100"),
@@ -114,12 +113,57 @@ const SELF_REGISTERING_STEPS = [
   allServe("200"),
 ];
 
+/** With the `LIMIT` 0 it starts and registers, but fails every request. It notes when its health URL has failed. */
+const FAILING_LATE = `const status = process.env.LIMIT === "0" ? 500 : 200;
+const fetch = async ({ url }) => {
+  if (status === 500 && !url.endsWith("/order")) await Bun.write(process.env.CHECKED, "");
+  return new Response(process.env.LIMIT, { status });
+};
+Bun.serve({ hostname: "127.0.0.1", port: 8080, fetch });
+${REGISTRATION}`;
+
+/** Calls every instance that it finds, and logs whether a health URL had failed before it looked them up. */
+const CALLER = `while [ ! -e stop ]; do
+    if [ -e checked ]; then WHEN=after; else WHEN=before; fi
+    for at in $(konsul service get web --passing --consistent --json | jq -r '.instances[].address'); do
+      echo $WHEN $(curl -s -o /dev/null -w '%{http_code}' http://$at:8080/order) >> calls
+    done
+    sleep 0.2
+  done`;
+
+const UNDER_REQUESTS_STEPS = [
+  SET_UP,
+  file("application.js", FAILING_LATE),
+  file("restart.sh", RESTART_UNTIL_REGISTERED),
+  file("deploy.sh", DEPLOY),
+  step("export KONSUL_TOKEN=$(cat prod/web-token) CHECKED=$PWD/checked; bash /etc/konsul/restart.sh", HOSTS),
+  allServe("100"),
+  step(`touch calls; (${CALLER}) > caller.log 2>&1 &
+    konsul kv put web/prod/limit 200`),
+  step(DEPLOY_ONCE, HOSTS),
+  allServe("200"),
+  step("konsul kv put web/prod/limit 0"),
+  // After a failure, `konsul lock` would stop the application, which no service manager owns here.
+  step(`if KONSUL_LOCK_KEY=web/locks/deploy ${DEPLOY_SCRIPT} >> deploys.log 2>&1; then false; fi`, HOSTS),
+  step(`[ "$(grep -c 'Not deploying' deploys.log)" = 2 ]
+    [ "$(konsul service get web --consistent --json | jq -c '[.instances[].status] | sort')" = '["critical","passing","passing"]' ]
+    until [ "$(grep -c after calls)" -ge 6 ]; do sleep 0.2; done
+    touch stop
+    grep -q 'before 200' calls
+    [ "$(grep after calls | sort -u)" = 'after 200' ]`),
+];
+
 test.if(requires("jq", "curl")).each([
   ["a wrong value stops one of three instances, which recovers after kv revert", NUMBER, STEPS],
   [
     "a broken release of an application that deregisters itself stops one host, which is repaired",
     NUMBER + 1,
     SELF_REGISTERING_STEPS,
+  ],
+  [
+    "no request reaches a release that registers itself once its health URL has failed",
+    NUMBER + 2,
+    UNDER_REQUESTS_STEPS,
   ],
 ])(
   "%s",
