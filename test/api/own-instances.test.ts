@@ -281,6 +281,21 @@ test("a deploy on a new host drains nobody, and each message names the node", as
   expect((await b.call("GET /v1/agent/services", undefined, admin)).body).not.toHaveProperty("web");
 });
 
+test("a maintenance at a server needs an ID if several hosts use the default one", async () => {
+  const { run, register, listed } = await team("duo");
+  await register([a]);
+  for (const mode of ["enable", "disable"])
+    expect(await run(server, `service maintenance duo --${mode}`)).toMatchObject({ code: 0 });
+  await register([b]);
+  for (const mode of ["enable", "disable"]) {
+    const { code, problems } = await run(server, `service maintenance duo --${mode}`);
+    expect([code, problems]).toEqual([1, expect.stringContaining("duo@a, duo@b")]);
+  }
+  expect(await listed()).toEqual(["a passing", "b passing"]);
+  expect((await run(server, "service maintenance duo --enable --id duo@a")).code).toBe(0);
+  expect(await listed()).toEqual(["a maintenance", "b passing"]);
+});
+
 test.each(["api", "blue"])("a repeated deregistration of %s stays on its host", async (id) => {
   const name = id === "api" ? id : "pay";
   const { run, register, listed } = await team(name);

@@ -87,6 +87,30 @@ describe("maintenance", () => {
     await json(`service deregister ${name} --all`, at);
   });
 
+  test.each(["service maintenance pair --id mine", "machine maintenance m1"])(
+    "%s warns if the other instance is drained just before its write",
+    async (line) => {
+      await json("service register pair --id mine --port 80", machine);
+      await json("service register pair --id other --address 192.0.2.1 --port 80");
+      await untilPassing("pair", ["mine", "other"]);
+      const headers = { authorization: `Bearer ${admin}` };
+      await using proxy = Bun.serve({
+        hostname: "127.0.0.1",
+        port: 0,
+        fetch: async (request) => {
+          if (request.method === "PUT")
+            await server.call("PUT /services/pair/maintenance?id=other&enable=true", undefined, headers);
+          return fetch(request.url.replace(proxy.url.origin, server.url), request);
+        },
+      });
+      const drained = await json(`${line} --enable`, { ...server, url: proxy.url.origin });
+      await json(`${line} --disable`);
+      await json("service deregister pair --id mine", machine);
+      await json("service deregister pair --id other");
+      expect(drained.last_instance_of).toEqual(["pair"]);
+    },
+  );
+
   test("of a node drains its instances, and names the services that have no other", async () => {
     await json("service register only --port 80", machine);
     await json("service register shared --id on-m1 --port 80", machine);

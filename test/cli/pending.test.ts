@@ -14,6 +14,7 @@ test("each change that only a client agent has is called pending, once", async (
   await nodes[0].stop();
   for (const [line, result] of [
     ["service maintenance web --enable", "Pending: the maintenance of instance web"],
+    ["service maintenance web --enable", "Cannot tell whether a service loses"],
     ["service maintenance web --disable", "Pending: the end of the maintenance of instance web"],
     ["service register db --port 80", "db"],
     ["service heartbeat web", "web"],

@@ -34,6 +34,8 @@ interface Waiter {
   /** Its secret replaces the entries' own tokens. Missing: it needs no token, and a denial does not roll it back. */
   readonly registration: { readonly secret: string | undefined } | undefined;
   readonly done: (denial: string | undefined) => void;
+  /** Resolves when `done` is called. */
+  readonly ended: Promise<string | undefined>;
 }
 
 /** Why the servers have not confirmed the last changes. */
@@ -129,19 +131,24 @@ export class CatalogSync {
     if (keys.size === 0) return undefined;
     if (link.isLongDisconnected) this.#fail({ isUnreachable: true });
     if (this.#failure?.isUnreachable === true) return undefined;
-    return new Promise((resolve) => {
-      const done = (denial: string | undefined): void => {
-        timer.cancel();
-        this.#waiters.delete(waiter);
-        resolve(denial);
-      };
-      const waiter = { keys, registration, done };
-      const timer = clock.at(clock.now() + SERVER_MS_MAX, () => {
-        if (link.server?.isSilent !== false) this.#fail({ isUnreachable: true });
-      });
-      this.#waiters.add(waiter);
-      this.start();
+    const { promise: ended, resolve } = Promise.withResolvers<string | undefined>();
+    const done = (denial: string | undefined): void => {
+      timer.cancel();
+      this.#waiters.delete(waiter);
+      resolve(denial);
+    };
+    const waiter = { keys, registration, done, ended };
+    const timer = clock.at(clock.now() + SERVER_MS_MAX, () => {
+      if (link.server?.isSilent !== false) this.#fail({ isUnreachable: true });
     });
+    this.#waiters.add(waiter);
+    this.start();
+    return ended;
+  }
+
+  /** Waits until the changes that other requests wait for are confirmed, or pending. */
+  async confirmInFlight(): Promise<void> {
+    await Promise.all(Array.from(this.#waiters, async ({ ended }) => ended));
   }
 
   /** Call this just before `hello`, so that a node that returns is not passing on its old results for a moment. */

@@ -101,6 +101,8 @@ export class LocalServices extends Replica {
     const { keys, undo } = this.#commitWrite(command, options.secret);
     const outcome = await applied;
     if (outcome.kind !== "done") return outcome;
+    // A write that changes nothing may repeat one that the servers have not confirmed yet.
+    if (keys.size === 0 && !RESULTS.has(command.kind)) await this.sync.confirmInFlight();
     const denial = await this.sync.confirm(keys, registers(command) ? { secret: options.secret } : undefined);
     if (denial !== undefined) {
       undo();

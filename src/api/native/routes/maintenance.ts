@@ -2,12 +2,14 @@ import {
   ApiError,
   badRequest,
   instanceWithId,
+  isServer,
+  localNode,
   MAINTENANCE,
   readFailure,
   write,
   type Context,
 } from "../../../app/index.ts";
-import { checkInput, nodeInput, registration } from "../../../fsm/index.ts";
+import { checkInput, nodeInput, registration, type RegistryQueries } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { INSTANCE } from "../parameters.ts";
@@ -17,6 +19,8 @@ import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { MAINTENANCE_SET } from "../schemas/services.ts";
 import { ID_IN_QUERY } from "../services/instance-address.ts";
+
+const LISTED_IDS_MAX = 10;
 
 export function maintenanceRoute(router: Router): void {
   router.put("/services/:name/maintenance", setMaintenance, {
@@ -30,7 +34,12 @@ export function maintenanceRoute(router: Router): void {
       parameter("enable", "boolean", "required: `true` enables maintenance mode, `false` disables it"),
       parameter("reason", "string", "a note for operators"),
     ],
-    responses: { 200: MAINTENANCE_SET, 404: "the instance does not exist", ...WRITE_FAILURES },
+    responses: {
+      200: MAINTENANCE_SET,
+      404: "the instance does not exist",
+      ...WRITE_FAILURES,
+      409: `several hosts use the default ID, ${WRITE_FAILURES[409]}`,
+    },
   });
 }
 
@@ -47,6 +56,8 @@ async function setMaintenance(context: Context, call: Call<typeof MAINTENANCE_SE
   const placed = instanceWithId(registry, name, id);
   const notFound = new ApiError("not_found", `There is no instance ${id} of ${name}`, { fields: { name, id } });
   if (placed === undefined) throw notFound;
+  if (!query.has("id") && isServer(context) && placed.node.name !== localNode(context, call))
+    rejectSharedId(registry, name);
   const isEnabled = query.flag("enable");
   const serviceId = placed.instance.id;
   const [node, checkId] = [placed.node.name, `${MAINTENANCE}${serviceId}`];
@@ -67,4 +78,16 @@ async function setMaintenance(context: Context, call: Call<typeof MAINTENANCE_SE
   if (result.kind === "registry-no-service") throw notFound;
   const message = isEnabled ? "Maintenance mode enabled" : "Maintenance mode disabled";
   return call.respond.json({ message, name, id, node });
+}
+
+/** If several hosts use the default ID, it would mean whichever registered first. @throws ApiError */
+function rejectSharedId(registry: RegistryQueries, name: string): void {
+  const ids = registry
+    .instancesOf(name)
+    .filter(({ instance }) => instance.instance === name || instance.instance.startsWith(`${name}@`))
+    .map(({ node }) => `${name}@${node.name}`);
+  if (ids.length < 2) return;
+  const listed = `${ids.slice(0, LISTED_IDS_MAX).join(", ")}${ids.length > LISTED_IDS_MAX ? " and others" : ""}`;
+  const message = `Several hosts have an instance ${name}, and nothing was changed. Name one by its ID: ${listed}`;
+  throw new ApiError("conflict", message, { fields: { name, id: name } });
 }
