@@ -106,7 +106,10 @@ export async function waitForChange(call: Call, scope: StateScope, end: number):
   const blocking = { scope, index: replica.fsm.stateIndex, waitMs: end - clock.now() };
   const staleMsMax = acceptedAgeOf(call);
   await untilReadableBy(replica, call.caller, { isConsistent: false, staleMsMax, signal, blocking });
-  await awaitConsistency(call);
+  // A server that is cut off has waited for an election already, so its client should move without another wait.
+  if (replica.lag.isLongCutOff && !isLocal(call, consistencyOf(call)))
+    await untilReadable(replica, { isConsistent: true, staleMsMax });
+  else await awaitConsistency(call);
 }
 
 function waitOf({ query }: Call): number {

@@ -39,7 +39,7 @@ import {
   takesLinkToken,
   type Execute,
 } from "./endpoint.ts";
-import type { ApiResponse } from "./light.ts";
+import { fullResponse, type ApiResponse } from "./light.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
@@ -148,7 +148,11 @@ export class Dispatcher {
       context.logger.info("Operator action", logFields(incoming, status));
     recordResponse(context, routed, incoming, status);
     if (isServer(context)) countUsage(context, routed, incoming.caller, response);
-    return this.#audit.end(routed, incoming, response);
+    const ended = this.#audit.end(routed, incoming, response);
+    if (!shouldMove(context, routed, status)) return ended;
+    const closing = fullResponse(ended);
+    closing.headers.set("Connection", "close");
+    return closing;
   }
 
   async #serveAtLeader(detour: Detour, routed: Routed, incoming: RequestContext): Promise<ApiResponse> {
@@ -228,6 +232,16 @@ function checked({ method, url, effect, caller }: RequestContext, response: ApiR
   assert(caller.isDecided, () => `Nothing asked whether ${method} ${url.pathname} is allowed`);
   if (effect === "read") caller.confirm();
   return response;
+}
+
+/**
+ * Whether the client should reconnect, as a TCP load balancer moves only new connections to another server. A blocking
+ * query succeeds at a server that is cut off, but would never see a change there.
+ */
+function shouldMove({ replica }: Context, { origin, endpoint, url }: Routed, status: number): boolean {
+  if (origin.kind !== "client") return false;
+  if (replica.lag.isLongCutOff) return status >= 500 || mayTakeLong(endpoint, url);
+  return status >= 500 && replica.refusal() !== undefined;
 }
 
 /** Only a read can be refused for the size of its response: anything else has happened. */

@@ -49,7 +49,8 @@ export function createStartingApp(
           ? apiOf(apis, url.pathname).whileWaiting?.(url.pathname, joining)
           : undefined;
       if (own !== undefined) return probed(request, 200, own);
-      const headers = { "Retry-After": "1" };
+      // A TCP load balancer moves only new connections to another server.
+      const headers = { "Retry-After": "1", Connection: "close" };
       const lacking = url.pathname.replace(/\/$/, "") === "/cluster/status" ? formation?.() : undefined;
       const isDenied = lacking !== undefined && !mayReadFormation(apiOf(apis, url.pathname).secretOf(request, url));
       const message = `Nothing was done, because ${reason}: use another one${isDenied ? TOKEN_HINT : ""}`;

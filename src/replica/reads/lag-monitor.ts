@@ -10,6 +10,8 @@ import type { ReplicaOptions } from "../replica-options.ts";
  */
 export type LagState = "fresh" | "lagging" | "behind" | "cut-off";
 
+/** An election ends within this many heartbeat timeouts, which is the normal age of a server's state. */
+const ELECTION_TIMEOUTS = 3;
 const POLL_MS = 200;
 /** From `lagging` to `behind`. */
 const HEAD_START_MS = 400;
@@ -28,6 +30,7 @@ export class LagMonitor {
   readonly #node: ReplicaOptions["node"];
   readonly #fsm: ReplicaOptions["fsm"];
   readonly #limitMs: number;
+  readonly #electionMs: number;
   readonly #listeners = new Set<() => void>();
   #polledAt: number;
   /** The age without the pauses of this process. */
@@ -46,6 +49,7 @@ export class LagMonitor {
     this.#node = node;
     this.#fsm = fsm;
     this.#limitMs = Math.max(STALE_MS, normalAgeMs);
+    this.#electionMs = ELECTION_TIMEOUTS * normalAgeMs;
     this.#polledAt = clock.now();
     // Without peers, there is no other server.
     if (callMember !== undefined) this.stop = repeat(clock, POLL_MS, () => this.#poll());
@@ -54,6 +58,11 @@ export class LagMonitor {
   /** Meanwhile the leader does not rebalance client agents to this server, although it has the fewest. */
   get hasLaggedLately(): boolean {
     return this.#polledAt - this.#laggedAt < LATELY_MS;
+  }
+
+  /** Whether this server has heard no leader for longer than an election takes. */
+  get isLongCutOff(): boolean {
+    return this.state === "cut-off" && this.#awakeMs >= this.#electionMs;
   }
 
   /** The highest state index that clients may have seen, here or through the leader. No later read may be older. */

@@ -23,12 +23,29 @@ func must(what string, ok bool) {
 	}
 }
 
+// Prints the key's value after each blocking query, and retries after errors.
+func follow(kv *api.KV, key string) {
+	var index uint64
+	for {
+		pair, meta, err := kv.Get(key, &api.QueryOptions{WaitIndex: index})
+		if err != nil || pair == nil {
+			time.Sleep(200 * time.Millisecond)
+			continue
+		}
+		index = meta.LastIndex
+		fmt.Println(string(pair.Value))
+	}
+}
+
 func main() {
 	config := api.DefaultConfig()
 	config.Address = os.Args[1]
 	client, err := api.NewClient(config)
 	check("client", err)
 	kv := client.KV()
+	if len(os.Args) > 2 {
+		follow(kv, os.Args[2])
+	}
 	_, err = kv.Put(&api.KVPair{Key: "go/a", Value: []byte("1"), Flags: 18446744073709551615}, nil)
 	check("put", err)
 	pair, meta, err := kv.Get("go/a", nil)
