@@ -1,3 +1,4 @@
+import { STALE_MS, stateAgeMs } from "../base/state-age.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { ForeignResponseError, isTransient, type KonsulError } from "./errors.ts";
 import { Failures } from "./failures.ts";
@@ -7,6 +8,11 @@ import type { Transport } from "./transport.ts";
 
 /** Between queries that cannot block. */
 const POLL_MS = 2000;
+/**
+ * The wait after a server that is cut off has closed a connection, since an idle one may lead there too. It doubles with
+ * each such response, so that a cluster without a quorum is not polled.
+ */
+const CUT_OFF_WAIT_MS = 50;
 
 export interface WatchSettings {
   /** Ends the watch without an error. */
@@ -52,12 +58,14 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
   let index = typeof from === "number" ? String(from) : undefined;
   let consistent = from !== "stale";
   let cluster: string | null = null;
+  let waitMsMax = Infinity;
   const failures = new Failures(onError);
   while (!isAborted(signal)) {
     let reading: Reading<State> | undefined;
     try {
       // After a failure, the agent may belong to another cluster, where the index would hide changes: do not wait.
-      const waitMs = isPolled() || failures.count > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
+      const mayBlock = !isPolled() && failures.count === 0 && index !== undefined;
+      const waitMs = mayBlock ? Math.min(waitMsMax, Math.ceil(timeoutMs / 2)) : 1;
       const parameters =
         index === undefined ? firstRead(path, consistent) : { ...query.whileBlocking, index, wait: `${waitMs}ms` };
       const sentAt = performance.now();
@@ -68,6 +76,8 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       });
       const { status, headers } = reply;
       if (status >= 300 && status !== 404) throw errorOf(reply);
+      if (!isCutOff(headers)) waitMsMax = Infinity;
+      else waitMsMax = waitMsMax === Infinity ? CUT_OFF_WAIT_MS : Math.min(2 * waitMsMax, timeoutMs);
       const isSameCluster = headers.get("x-konsul-cluster") === cluster;
       reading = await read(reply, waitMs > 1 && isSameCluster && performance.now() - sentAt >= waitMs);
       failures.reset();
@@ -96,6 +106,11 @@ function firstRead(path: string, consistent: boolean): Parameters {
   if (consistent) return { consistent };
   if (path.startsWith("/kv")) return { consistent: "false" };
   return { stale: path.startsWith("/v1/") };
+}
+
+/** The age tells it from a proxy that closes every connection. */
+function isCutOff(headers: Headers): boolean {
+  return headers.get("connection") === "close" && stateAgeMs(headers) >= STALE_MS;
 }
 
 /** Without a quorum, a linearizable read fails or hangs. */

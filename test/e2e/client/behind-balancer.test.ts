@@ -57,7 +57,7 @@ test.if(requires("network namespaces"))(
     let inRotation = lost;
     const url = await startBalancer(() => cluster.urls[inRotation]);
     await using direct = new Konsul({ addresses: [cluster.urls[leader]], timeout: "60s" });
-    await using konsul = new Konsul({ addresses: [url], onError: () => {} });
+    await using konsul = new Konsul({ addresses: [url], timeout: "10m", onError: () => {} });
     await direct.kv.put("k", "first");
     const write = async () => konsul.kv.put("other", "").catch(() => undefined);
     await until("the client has connected", write);
@@ -69,6 +69,9 @@ test.if(requires("network namespaces"))(
     };
     const lacking = (value: string) => () => Object.keys(outputs).filter((name) => !outputs[name]().includes(value));
     await until("all have the first value", lacking("first"), { equals: [] });
+
+    // These leave idle connections, on which a watch must not block for half its timeout.
+    await Promise.all([1, 2, 3, 4].map(async () => konsul.kv.get("k")));
 
     for (const peer of [leader, other]) {
       cluster.cut(lost, peer);
