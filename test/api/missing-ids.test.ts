@@ -61,19 +61,32 @@ describe("a registration at a server without an ID", () => {
     expect(await listed(name, "address")).toEqual(["10.0.0.2"]);
   });
 
-  test("succeeds for one of several hosts that register at once", async () => {
+  test.each(["without", "with"])("succeeds for one of several hosts at once, %s idempotency keys", async (name) => {
+    const headersOf = (host) => (name === "with" ? { "idempotency-key": `host-${host}` } : {});
     const hosts = [1, 2, 3, 4, 5, 6];
     const responses = await Promise.all(
-      hosts.map(async (host) => register(cluster.nodes[host % 3], "race", { address: `10.0.1.${host}` })),
+      hosts.map(async (host) =>
+        register(cluster.nodes[host % 3], name, { address: `10.0.1.${host}` }, headersOf(host)),
+      ),
     );
     const winners = responses.filter(({ status }) => status !== 409).map(({ body }) => body.address);
-    expect(winners).toEqual(await listed("race", "address"));
+    expect(winners).toEqual(await listed(name, "address"));
+  });
+
+  test("succeeds for each of several requests of one host at once", async () => {
+    const send = async (node, at) => (await register(node, "twice", {}, { "idempotency-key": `twice-${at}` })).status;
+    expect(await Promise.all([cluster.leader, cluster.leader, cluster.leader].map(send))).toEqual([200, 200, 200]);
   });
 
   test("can be retried with its idempotency key", async () => {
     const send = async () => (await register(cluster.followers[0], "once", {}, { "idempotency-key": "k" })).body;
     const first = await send();
     expect([first.message, await send()]).toEqual(["Registered", first]);
+    const repeat = async () => (await register(cluster.followers[0], "once", {}, { "idempotency-key": "l" })).body;
+    const second = await repeat();
+    await cluster.leader.call("DELETE /deregister/once?id=once");
+    expect([await send(), await repeat()]).toEqual([first, second]);
+    expect((await cluster.leader.call("GET /services/once?consistent")).status).toBe(404);
   });
 });
 

@@ -140,16 +140,25 @@ export async function register(context: Context, call: Call<typeof REGISTERED>):
   rejectCopy(context, wanted);
   const { address } = instance;
   const isGuarded = isServer(context) && !hasId && cas === undefined;
+  const { onceKey } = options;
+  // Of two hosts that register at once, one must fail, so the first registration has `cas`. As that is another command,
+  // it has its own idempotency key, by which a retry also knows what to repeat.
+  const firstKey = onceKey === undefined ? undefined : `${onceKey} first`;
+  const hasResult = (key: string | undefined): boolean => key !== undefined && context.replica.fsm.hasResultOf(key);
+  let mayBeFirst = isGuarded;
   const result = await retryOnConflict(async () => {
     if (isGuarded && mayLag(context)) await catchUp(context);
     if (isGuarded) rejectTaken(context, name, address);
-    // Of two hosts that register at once, one must fail. But a retry with an idempotency key must be the same command.
-    const isFirst = isGuarded && options.onceKey === undefined && !context.replica.fsm.services.get(name, id);
+    const isFirst =
+      mayBeFirst && !hasResult(onceKey) && (hasResult(firstKey) || !context.replica.fsm.services.get(name, id));
+    // A second round with the same key would only get the stored conflict.
+    if (onceKey !== undefined) mayBeFirst = false;
+    const terms = isFirst ? { ...options, onceKey: firstKey } : options;
     const claimed = isServer(context) ? await claimId(context, call, wanted) : wanted;
     const command = isFirst ? { ...claimed, cas: 0 } : claimed;
     const written = usesAgentAddress
-      ? await write(context, call, command, { ...options, forwards: true }).catch(rejectRedirect)
-      : await write(context, call, command, options);
+      ? await write(context, call, command, { ...terms, forwards: true }).catch(rejectRedirect)
+      : await write(context, call, command, terms);
     return isFirst && written.kind === "service-conflict" ? undefined : written;
   });
   if (result.kind !== "service-registered") throw conflictOf(result, { address });
