@@ -21,6 +21,7 @@ test("a node that was removed says so in every answer, and ends the watches on i
   expect(await waiting).toMatchObject({ status: 503, body: removed });
   expect(await gone.call("GET /kv/a")).toMatchObject({ status: 503, body: removed });
   expect(await gone.call("GET /kv/a?consistent")).toMatchObject({ status: 503, body: removed });
+  expect((await gone.call("GET /kv/a")).headers.get("connection")).toBe("close");
   for (const request of [
     "PUT /kv/a",
     "PUT /kv/a?cas=1",

@@ -10,6 +10,11 @@ test("a node that waits for a cluster knows no leader, as a member without one",
   expect(fetch(new Request("http://localhost/kv/a")).status).toBe(503);
 });
 
+test("a node that waits for a cluster closes the connection, so that a balancer can move the client", () => {
+  const { fetch } = createStartingApp(() => WAITING_FOR_CLUSTER, [native]);
+  expect(fetch(new Request("http://localhost/kv/a")).headers.get("connection")).toBe("close");
+});
+
 test("a node that is not ready ends a browser's watch so that it reconnects, and rejects other clients", async () => {
   const { fetch } = createStartingApp(() => WAITING_FOR_CLUSTER, [native]);
   const watch = (accept: string): Response =>
