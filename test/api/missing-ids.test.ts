@@ -31,7 +31,8 @@ describe("a registration at a server without an ID", () => {
     expect(await listed("pg", "address")).toEqual(["10.0.0.1"]);
     expect((await register(cluster.followers[0], "pg", { port: 81 })).status).toBe(200);
     expect((await register(cluster.followers[0], "pg", { id: "pg", address: "10.0.0.3" })).status).toBe(200);
-    await cluster.leader.call("PUT /services/pg/maintenance?enable=true");
+    for (const reason of ["deploy", "repair"])
+      await cluster.leader.call(`PUT /services/pg/maintenance?enable=true&reason=${reason}`);
     expect((await register(cluster.followers[0], "pg", { address: "10.0.0.4" })).status).toBe(409);
     expect(await listed("pg", "address")).toEqual(["10.0.0.3"]);
   });
