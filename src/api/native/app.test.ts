@@ -34,7 +34,13 @@ function open(
     clock,
     logger,
     metrics,
-    replica: { freshness, mayAwaitRestore: () => false, isOlderThanShown: () => false },
+    replica: {
+      freshness,
+      lag: { isLongCutOff: false },
+      refusal: () => undefined,
+      mayAwaitRestore: () => false,
+      isOlderThanShown: () => false,
+    },
     access: { isEnabled: false },
   };
   const execute = (endpoint, incoming) => endpoint.handle(context, incoming);
