@@ -4,7 +4,7 @@ import { createServer as createSecureServer, type Server as SecureServer, type T
 import { messageOf, pause, type Clock, type PortBudget } from "../../base/index.ts";
 import { Http2Server } from "../../http2/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
-import { isCaRemoved, type App, type HttpServer, type ListenOptions } from "../http/index.ts";
+import { holdOffListeners, isCaRemoved, type App, type HttpServer, type ListenOptions } from "../http/index.ts";
 import { certificateOf, certificateProblemOf } from "./certificate.ts";
 import { EtcdConnection, type ConnectionParts } from "./connection.ts";
 import { Deadlines } from "./deadlines.ts";
@@ -75,6 +75,8 @@ class EtcdServer implements HttpServer {
   }
 
   async drain(): Promise<void> {
+    const at = this.#listener.address();
+    if (typeof at === "object" && at !== null) await holdOffListeners(at);
     await this.#untilLeft(this.#options.clock.now() + DRAIN_MS);
   }
 

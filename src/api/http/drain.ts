@@ -6,7 +6,7 @@
 // other, so it serves new connections during the wait, then closes its listener, and serves the last ones briefly.
 //
 // All waits count rounds and have no deadline, so that a stall of this process does not pass for silence.
-import { kernelSockets, type Address } from "./budget/kernel-sockets.ts";
+import { kernelSockets, type Address, type ListeningSocket } from "./budget/kernel-sockets.ts";
 import { keyOf } from "./budget/open-requests.ts";
 import type { Receiver } from "./receiver.ts";
 import { ACCEPT_MS } from "./renewable-server.ts";
@@ -29,6 +29,18 @@ interface Connection {
   readonly id: number;
   /** See `keyOf`. */
   readonly key: string;
+}
+
+/**
+ * Lets the listeners at an address accept what has arrived, and nothing new. Closing one at once would reset those
+ * connections, and a proxy does not repeat the write that it has sent on one.
+ */
+export async function holdOffListeners(at: Address): Promise<readonly ListeningSocket[]> {
+  const kernel = kernelSockets();
+  const sockets = kernel?.listenersAt(at) ?? [];
+  for (const socket of sockets) kernel?.holdOff(socket);
+  await Bun.sleep(ACCEPT_MS);
+  return sockets;
 }
 
 export class Drain {
@@ -69,11 +81,7 @@ export class Drain {
   }
 
   async #closeListeners(): Promise<void> {
-    const kernel = kernelSockets();
-    const sockets = kernel?.listenersAt(this.#at) ?? [];
-    for (const socket of sockets) kernel?.holdOff(socket);
-    await Bun.sleep(ACCEPT_MS);
-    for (const socket of sockets) kernel?.closeListener(socket);
+    for (const socket of await holdOffListeners(this.#at)) kernelSockets()?.closeListener(socket);
   }
 
   /** `unusedRounds` are the quiet rounds for a single connection that has had few requests. */
