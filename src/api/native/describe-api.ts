@@ -25,7 +25,7 @@ export function describeApi(elysia: Elysia, version: string): object {
       title: "Konsul",
       version,
       description:
-        "Reads are local by default: fast, and possibly stale. Add ?consistent to any read, on any node, for a linearizable one.",
+        "Reads of keys are linearizable by default. Other reads are local, and may be stale unless they have ?consistent.",
     },
     tags: Object.keys(GROUPS)
       .filter((name) => Object.keys(paths).some((path) => groupOf(path) === name))
