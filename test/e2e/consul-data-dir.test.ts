@@ -8,7 +8,7 @@ import { freePorts } from "./free-ports.ts";
 
 afterAll(stopAgents);
 
-/** Runs `consul agent` without `data_dir` in this directory. */
+/** Runs `consul agent` in this directory. */
 function consulAgent(cwd: string, flags: readonly string[]) {
   const [http, server] = freePorts(2);
   const ports = `ports { http = ${http} server = ${server} dns = -1 }`;
@@ -31,7 +31,7 @@ function consulAgent(cwd: string, flags: readonly string[]) {
   return { child, output, get, stop, [Symbol.asyncDispose]: stop };
 }
 
-test("consul agent without data_dir uses ./data, with a warning, only if Konsul's data is there", async () => {
+test("consul agent without data_dir names ./data, and starts once it is told to use it", async () => {
   const [ofServer, ofClient] = [temporaryFolder(), temporaryFolder()];
   const server = ["-server", "-bootstrap", "-node=s1"];
   mkdirSync(join(ofServer, "data"));
@@ -49,9 +49,9 @@ test("consul agent without data_dir uses ./data, with a warning, only if Konsul'
     [ofServer, server, "kv/a?raw"],
     [ofClient, ["-node=m1"], "agent/services"],
   ] as const) {
-    await using agent = consulAgent(cwd, flags);
+    await using without = consulAgent(cwd, flags);
+    expect([await without.child.exited, await without.output]).toEqual([1, expect.stringContaining("is in ./data")]);
+    await using agent = consulAgent(cwd, [...flags, "-data-dir=./data"]);
     await until("it serves its data", async () => (await agent.get(path)).includes("kept"));
-    await agent.stop();
-    expect(await agent.output).toContain("data_dir is not set: using");
   }
 });

@@ -97,7 +97,7 @@ test.each(["web:v1", "café", "Web App", "_web"])(
       [{ ServiceIdentities: [{ ServiceName: name }] }, true],
       [{ TemplatedPolicies: [{ TemplateName: "builtin/service", TemplateVariables: { Name: name } }] }, true],
       [{ Roles: [{ ID: role.ID }] }, true],
-      [{ ServiceIdentities: [{ ServiceName: name, Datacenter: "dc2" }] }, false],
+      [{ ServiceIdentities: [{ ServiceName: name, Datacenters: ["dc2"] }] }, false],
     ]) {
       const token = await ask("PUT /v1/acl/token", body);
       expect([body, await mayRegister(token, name), await mayRegister(token, "web")]).toEqual([body, isAllowed, false]);

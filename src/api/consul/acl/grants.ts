@@ -22,7 +22,7 @@ export const GRANT_LISTS = {
 export function readGrants({ replica, datacenter }: Context, fields: Fields, look: AclEditView): AclGrants {
   const entries = (list: string, known: string): readonly Fields[] => {
     const all = fields.objects(list);
-    for (const one of all) one.rejectUnknown(`${known} Datacenters Datacenter`);
+    for (const one of all) one.rejectUnknown(known);
     return all;
   };
   return {
@@ -35,23 +35,22 @@ export function readGrants({ replica, datacenter }: Context, fields: Fields, loo
       checkWholePolicy(link, policy, datacenter);
       return policy.name;
     }),
-    serviceIdentities: entries("ServiceIdentities", "ServiceName").map((one) => ({
+    serviceIdentities: entries("ServiceIdentities", "ServiceName Datacenters").map((one) => ({
       name: one.text("ServiceName"),
-      datacenters: datacentersIn(one),
+      datacenters: one.strings("Datacenters"),
     })),
-    nodeIdentities: entries("NodeIdentities", "NodeName").flatMap((one) => {
-      const given = datacentersIn(one);
-      return (given.length === 0 ? [datacenter] : given).map((name) => ({
-        name: one.text("NodeName"),
-        datacenter: name,
-      }));
-    }),
+    nodeIdentities: entries("NodeIdentities", "NodeName Datacenter").map((one) => ({
+      name: one.text("NodeName"),
+      datacenter: one.isSet("Datacenter") ? one.text("Datacenter") : datacenter,
+    })),
     // Consul adds `TemplateID` to its responses.
-    templatedPolicies: entries("TemplatedPolicies", "TemplateName TemplateID TemplateVariables").map((one) => ({
-      template: one.text("TemplateName"),
-      name: variableIn(one.object("TemplateVariables")),
-      datacenters: datacentersIn(one),
-    })),
+    templatedPolicies: entries("TemplatedPolicies", "TemplateName TemplateID TemplateVariables Datacenters").map(
+      (one) => ({
+        template: one.text("TemplateName"),
+        name: variableIn(one.object("TemplateVariables")),
+        datacenters: one.strings("Datacenters"),
+      }),
+    ),
   };
 }
 
@@ -80,11 +79,6 @@ function checkWholePolicy(link: Fields, { name, fields }: Policy, datacenter: st
       ? "Datacenters"
       : undefined;
   if (other !== undefined) throw badRequest(`The link to the policy "${name}" has other ${other} than the policy`);
-}
-
-/** Consul has `Datacenter` in node identities and `Datacenters` in the others. Earlier releases took both in all. */
-function datacentersIn(identity: Fields): readonly string[] {
-  return [...identity.strings("Datacenters"), ...(identity.isSet("Datacenter") ? [identity.text("Datacenter")] : [])];
 }
 
 function readLink(link: Fields): { readonly id: string; readonly name: string } {

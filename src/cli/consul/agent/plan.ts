@@ -1,4 +1,3 @@
-import { join, resolve } from "node:path";
 import type { HclBody } from "../../../base/index.ts";
 import {
   findConfigFiles,
@@ -19,7 +18,6 @@ import {
   type RegistrationProblem,
 } from "../../../config/consul/index.ts";
 import type { Config } from "../../../config/index.ts";
-import { pathExists } from "../../../disk/index.ts";
 import type { Args } from "../args.ts";
 import { addFlags } from "./flags.ts";
 import { watchesOf, type FileWatch } from "./watch-definitions.ts";
@@ -43,7 +41,6 @@ export interface PlanOptions {
 }
 
 /** Every data directory of a server has the first, and of a client agent the second. Consul's has neither. */
-const IDENTITY_FILES = ["member.json", "machine.json"];
 const NO_DATA_DIR =
   "data_dir cannot be empty: set it, or -data-dir. If an earlier release ran here without it, its data is in ./data";
 
@@ -64,18 +61,13 @@ export function planOf(args: Args, { problemOf, isPart = false }: PlanOptions): 
   if (!isServerIn(settings, isDev) && !hasJoins)
     lacks.push("Without server = true this is a client agent, and without retry_join it waits for consul join");
   const loaded = loadSettings(settings, { isDev, isServer: isServerIn(settings, isDev), isOpen });
-  if (!isDev && settings.text("data_dir") === undefined) lacks.push(dataDirWarning(loaded.config, isPart));
+  if (!isDev && settings.text("data_dir") === undefined) {
+    // `validate` only warns, because the directory is often given as a flag.
+    if (!isPart) throw new SettingsError(NO_DATA_DIR);
+    lacks.push("data_dir is not set: the agent will need it, or -data-dir");
+  }
   const more = warningsOf(settings, loaded.config, registrations);
   return { settings, ...loaded, registrations, watches, warnings: [...warnings, ...lacks, ...more] };
-}
-
-/** Up to 0.3.0 `data_dir` had a default, which an agent keeps if its data is there. @throws SettingsError */
-function dataDirWarning({ dataDir }: Config, isPart: boolean): string {
-  if (IDENTITY_FILES.some((name) => pathExists(join(dataDir, name))))
-    return `data_dir is not set: using ${resolve(dataDir)}, which holds Konsul's data. Set it, or -data-dir`;
-  // `validate` only warns, because the directory is often given as a flag.
-  if (isPart) return "data_dir is not set: the agent will need it, or -data-dir";
-  throw new SettingsError(NO_DATA_DIR);
 }
 
 export interface Configuration {
