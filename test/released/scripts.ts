@@ -20,6 +20,8 @@ export interface Script {
   readonly group: string;
   /** The newest release that recorded it, whose files and agents it uses. */
   readonly release: Release;
+  /** It reads or restores data that its release wrote. */
+  readonly isOwn: boolean;
   readonly steps: readonly Step[];
 }
 
@@ -32,7 +34,7 @@ export function mergedScripts(): readonly Script[] {
       const isOwn = OWN_DATA.test(text) || OWN_GROUPS.has(group);
       const key = `${isOwn ? release.commit : release.node} ${text}`;
       const known = scripts.get(key);
-      if (known === undefined) scripts.set(key, { group, release, steps });
+      if (known === undefined) scripts.set(key, { group, release, isOwn, steps });
       else for (const [at, { expected }] of steps.entries()) known.steps[at].expected.push(...expected);
     }
   }

@@ -14,7 +14,7 @@ import { savedTimings, saveTimings, TIMINGS } from "./timings.ts";
 const root = join(import.meta.dir, "..", "..");
 const LAST_FAILURES = join(root, ".cache", "test-failed.json");
 /** They choose the cases, so `--failed` takes them from the run that failed. */
-const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS"];
+const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS", "GATE_SHARD"];
 
 const NAMES = PARTS.map(({ name }) => name);
 const USAGE = `scripts/test [--check | --gate N/${SHARDS} | --all | --only PART,… | --failed | --stress [PATH…]] [FLAG…]
@@ -102,6 +102,7 @@ function readOptions(): Options {
       ...variables,
       ...(values.long === true ? { KONSUL_LONG: "1" } : {}),
       ...(values["late-followers"] === true ? { KONSUL_LATE_FOLLOWERS: "1" } : {}),
+      ...(shard === undefined ? {} : { GATE_SHARD: `${shard}` }),
     },
     isStress,
     stressRuns: Number(values.runs ?? STRESS_RUNS),
