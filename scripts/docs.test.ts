@@ -15,13 +15,14 @@ import { abridged, manualPages, readPages, strayCommands, unguarded, untagged } 
 import { API_FIELDS, API_TYPES, GENERATED, regenerate } from "./docs.ts";
 import { apiFields, identifyingFields } from "./docs/api-fields.ts";
 import { apiTypes } from "./docs/api-types.ts";
-import { anchorOf } from "./docs/markdown.ts";
+import { anchorOf, wordsOf } from "./docs/markdown.ts";
 import { MODULES } from "./lint/modules.js";
 
 const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
 const filesOf = (pattern: string): string[] => [...new Bun.Glob(pattern).scanSync({ cwd: TOP, dot: true })];
 const wordsIn = (paths: readonly string[]): number => paths.flatMap((path) => read(path).trim().split(/\s+/)).length;
+const proseIn = (paths: readonly string[]): number => wordsOf(paths.map((path) => read(path)).join("\n"));
 const OTHER_PAGES = ["docs/internals/adr/*.md", ".github/*.md", "{src,test,scripts,deploy,monitoring}/**/*.md"];
 
 /** The pages of the guide, in the order of reading. */
@@ -302,17 +303,21 @@ describe("required content:", () => {
     ];
     const text = sources.map((name) => read(`src/${name}.ts`)).join("");
     const codes = [...text.matchAll(/(?:code: |withoutEffect\(\s*)"(\w+)"/g)].map(([, code]) => code);
-    const table = read("docs/reference/security.md") + read("docs/reference/consul-agent.md");
+    const table = read("docs/reference/security.md") + read("docs/reference/consul.md");
     expect(codes).toContain("old_credentials");
     expect(codes.filter((code) => !table.includes(`\`${code}\``))).toEqual([]);
   });
 
-  test("the entry page for contributors links their pages, and the indexes only that one", () => {
-    const pages = filesOf("docs/internals/*.md").map((path) => basename(path));
-    const others = pages.filter((name) => name !== "architecture.md");
-    const indexes = read("docs/index.md") + read("docs/reference/README.md");
+  test("the entry page for contributors links their pages", () => {
+    const others = filesOf("docs/internals/*.md")
+      .map((path) => basename(path))
+      .filter((name) => name !== "architecture.md");
     expect(others.filter((name) => !read("docs/internals/architecture.md").includes(`](${name})`))).toEqual([]);
-    expect(pages.filter((name) => indexes.includes(`internals/${name})`))).toEqual(["architecture.md"]);
+  });
+
+  test("no page that the packages ship links to the pages for contributors, which they lack", () => {
+    const shipped = ["README.md", "CHANGELOG.md", ...filesOf("docs/*.md"), ...filesOf("docs/reference/*.md")];
+    expect(shipped.filter((page) => /\]\([\w./]*internals\//.test(read(page)))).toEqual([]);
   });
 
   test("the index of the reference links each of its pages", () => {
@@ -345,8 +350,18 @@ describe("the guide", () => {
   });
 
   test("stays short enough to be read in full", () => {
-    expect(wordsIn(filesOf("docs/*.md")), "Move a rare case to docs/reference").toBeLessThanOrEqual(13_150);
+    expect(proseIn(filesOf("docs/*.md")), "Move a rare case to docs/reference").toBeLessThanOrEqual(12_250);
   });
+});
+
+test("the handwritten reference stays short", () => {
+  const advice = "Delete a case that Konsul handles by itself, or whose message gives the remedy";
+  expect(proseIn(filesOf("docs/reference/*.md")), advice).toBeLessThanOrEqual(71_000);
+});
+
+test("the count of words leaves out Markdown's marks and generated text", () => {
+  const page = "# One\n\n1. [two three](a.md)\n\n| four | - |\n| --- | --- |\n\n```sh run=a\nfive\n```\n";
+  expect(wordsOf(`${page}<!-- made by a script -->\nsix\n<!-- end -->`)).toBe(5);
 });
 
 describe("commands in pages", () => {

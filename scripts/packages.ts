@@ -88,7 +88,7 @@ function extras(root: string, version: string): readonly Extra[] {
     { archive: LICENCES_FILE, debian: `usr/share/doc/konsul/${LICENCES_FILE}`, content: thirdPartyLicences(root) },
     { archive: "openapi.json", debian: "usr/share/konsul/openapi.json", content: openApiDocument(version) },
     ...copied("usr/share/konsul", ["monitoring/prometheus/raft-alerts.yaml", "monitoring/grafana/*.json"]),
-    ...copied("usr/share/doc/konsul", ["README.md", "CHANGELOG.md", "docs/**/*"]),
+    ...copied("usr/share/doc/konsul", ["README.md", "CHANGELOG.md", "docs/*", "docs/reference/*"]),
   ];
 }
 

@@ -35,3 +35,9 @@ export function anchorOf(heading: string): string {
     .replaceAll(/[^\p{L}\p{N} _-]/gu, "")
     .replaceAll(" ", "-");
 }
+
+/** Counts the words that somebody has written: not Markdown's marks, the targets of links, or generated text. */
+export function wordsOf(page: string): number {
+  const text = page.replaceAll(/<!-- made by[^]*?<!-- end -->|^ *```.*$|\]\([^)]*\)|^ *\d+\. /gm, "");
+  return text.split(/\s+/).filter((word) => /[\p{L}\p{N}]/u.test(word)).length;
+}

@@ -52,6 +52,9 @@ test("the archive has what the manual lists", () => {
   for (const path of [...documentedPaths(3), "monitoring/grafana/raft-dashboard.json", "docs/index.md"])
     expect(statSync(join(top, path)).mode & 0o004).toBe(0o004);
   expectWorkingTools(join(top, "konsul-rolling-upgrade"), join(top, "completion/konsul.bash"));
+  const pages = [...new Bun.Glob("docs/**/*.md").scanSync(top)];
+  expect(pages).toContain("docs/reference/kv.md");
+  expect(pages.filter((page) => page.startsWith("docs/internals/"))).toEqual([]);
 });
 
 test("the npm package has the licences of what it contains", () => {

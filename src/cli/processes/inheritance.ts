@@ -1,4 +1,4 @@
-// Keeps the rule in docs/reference/sessions.md, "What a command inherits". The runtime closes descriptors and resets
+// Keeps the rule in src/cli/README.md, "What a command inherits". The runtime closes descriptors and resets
 // signals when it starts a program, so `lock`, `watch` and `kv env` all start their commands here.
 import { readdirSync, readlinkSync } from "node:fs";
 import { constants } from "node:os";

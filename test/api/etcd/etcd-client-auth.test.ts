@@ -30,7 +30,7 @@ async function setUp(mode: string) {
     expect([await child.exited, problems]).toEqual([0, problems]);
     return out;
   };
-  const block = (name: string) => testedBlock("reference/kubernetes-etcd.md", name);
+  const block = (name: string) => testedBlock("reference/programs.md", `apiserver:${name}`);
   await shell(block("certificate"));
   copyFileSync(file("secrets/konsul-ca.pem"), file("secrets/etcd-clients-ca.pem"));
   const section = block("settings").replaceAll("/etc/konsul", file("secrets")).replace("optional", mode);

@@ -1,4 +1,4 @@
-// Three servers of Konsul or of etcd, with client certificates and access control, as docs/reference/kubernetes-etcd.md sets them up.
+// Three servers of Konsul or of etcd, with client certificates and access control, as docs/reference/programs.md sets them up.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runNodes, type Running } from "../../bench/running.ts";

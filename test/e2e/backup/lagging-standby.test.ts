@@ -1,4 +1,4 @@
-// The failover of docs/reference/warm-standby.md, with continuous backup to a directory.
+// The failover to a warm standby in docs/reference/recovery.md, with continuous backup to a directory.
 import { chmodSync, copyFileSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";

@@ -48,7 +48,7 @@ async function setUp(): Promise<void> {
     [...west.urls, exposedApiOf(sites.app)],
   ];
   for (const spoke of [west, north]) await sites.link(east, spoke);
-  const template = JSON.parse(/-d '([^']+)'/.exec(printed("reference/prepared-queries.md", '"NearestN"'))[1]);
+  const template = JSON.parse(/-d '([^']+)'/.exec(printed("reference/dns.md", '"NearestN"'))[1]);
   for (const site of [east, west, north]) await site.untilDone("POST /v1/query", template);
   for (const site of [east, north]) await register(site, "web", WEB[site.name]);
   const Check = { CheckID: "web", TTL: "1h", Status: "passing" };

@@ -1,4 +1,4 @@
-// docs/reference/nomad.md with the real Nomad. The tests build on each other.
+// "Nomad" in docs/reference/programs.md with the real Nomad. The tests build on each other.
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { requires } from "../../requires.ts";
@@ -53,8 +53,8 @@ afterAll(cleanUp);
 describe.if(requires(HASHICORP, "jq", "python3"))("Nomad", () => {
   beforeAll(async () => {
     site = await startSite();
-    for (const name of ["nomad-policy.hcl", "consul.hcl", "web.nomad.hcl"]) site.copy("reference/nomad.md", name);
-    await site.sh(testedBlock("reference/nomad.md", "token"));
+    for (const name of ["nomad-policy.hcl", "consul.hcl", "web.nomad.hcl"]) site.copy("reference/programs.md", name);
+    await site.sh(testedBlock("reference/programs.md", "nomad:token"));
     await startNomad("nomad-1", "127.0.0.1", { server: { enabled: true, bootstrap_expect: 1 } });
   });
 
@@ -73,7 +73,7 @@ describe.if(requires(HASHICORP, "jq", "python3"))("Nomad", () => {
   });
 
   test("sets up its auth method without Konsul's leader, and changes nothing the second time", async () => {
-    const setup = testedBlock("reference/nomad.md", "setup");
+    const setup = testedBlock("reference/programs.md", "nomad:setup");
     const objects = async () =>
       Promise.all(["auth-methods", "binding-rules", "roles"].map(async (kind) => get(`/v1/acl/${kind}`)));
     await site.withoutLeader(async () =>
@@ -86,7 +86,7 @@ describe.if(requires(HASHICORP, "jq", "python3"))("Nomad", () => {
   });
 
   test("runs a job with a token for each service and task, and follows a key after the leader's death", async () => {
-    await site.sh(testedBlock("reference/nomad.md", "run"));
+    await site.sh(testedBlock("reference/programs.md", "nomad:run"));
     await untilPages("release 1, blue, 2 instances");
     expect((await instances()).map(({ Checks }) => Checks.length)).toEqual([3, 3]);
     const grants = (await logins()).map(({ Roles, ServiceIdentities }) =>
@@ -103,7 +103,7 @@ describe.if(requires(HASHICORP, "jq", "python3"))("Nomad", () => {
   });
 
   test("completes a rolling deployment during which the leader dies, with only the job's own keys", async () => {
-    await site.sh(testedBlock("reference/workloads.md", "nomad"));
+    await site.sh(testedBlock("reference/login.md", "nomad"));
     const old = new Set((await logins()).map(({ AccessorID }) => AccessorID));
     await site.sh("nomad job run -detach -var release=2 web.nomad.hcl");
     await until("an old instance has stopped", async () => (await instances())?.length === 1);
@@ -120,7 +120,7 @@ describe.if(requires(HASHICORP, "jq", "python3"))("Nomad", () => {
     await site.sh("consul kv put nomad/default/other/colour green");
     const readsOthers = async () => inTask("consul kv get nomad/default/other/colour");
     expect(await readsOthers()).toBe(true);
-    await site.sh(testedBlock("reference/workloads.md", "nomad-role"));
+    await site.sh(testedBlock("reference/login.md", "nomad-role"));
     await until("the task has lost the other job's keys", readsOthers, { equals: false });
     await site.sh("consul kv put nomad/default/web/colour black");
     await untilPages("release 2, black, 2 instances");
@@ -156,7 +156,7 @@ describe.if(requires(HASHICORP, "jq", "python3"))("Nomad", () => {
   });
 
   test("removes its setup", async () => {
-    await site.sh(`${testedBlock("reference/nomad.md", "setup")} -destroy`);
+    await site.sh(`${testedBlock("reference/programs.md", "nomad:setup")} -destroy`);
     expect([await get("/v1/acl/auth-methods"), await get("/v1/acl/binding-rules")]).toEqual([[], []]);
   });
 });

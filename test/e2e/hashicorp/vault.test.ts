@@ -1,4 +1,4 @@
-// docs/reference/vault.md with the real Vault. The tests build on each other.
+// "Vault" in docs/reference/programs.md with the real Vault. The tests build on each other.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
@@ -44,8 +44,8 @@ afterAll(cleanUp);
 describe.if(requires(HASHICORP, "jq"))("Vault", () => {
   beforeAll(async () => {
     site = await startSite({ KONSUL_HISTORY_EXCLUDE: "vault/" });
-    for (const name of ["vault-policy.hcl", "storage.hcl"]) site.copy("reference/vault.md", name);
-    await site.sh(testedBlock("reference/vault.md", "token"));
+    for (const name of ["vault-policy.hcl", "storage.hcl"]) site.copy("reference/programs.md", name);
+    await site.sh(testedBlock("reference/programs.md", "vault:token"));
     for (const port of PORTS) await startVault(port);
   });
 
@@ -108,7 +108,10 @@ describe.if(requires(HASHICORP, "jq"))("Vault", () => {
 
   test("issues tokens with roles, and revokes them after Konsul's leader has died", async () => {
     const [port] = await registered("active");
-    await site.sh(testedBlock("reference/vault.md", "secrets-engine"), { VAULT_ADDR: urlOf(port), VAULT_TOKEN: root });
+    await site.sh(testedBlock("reference/programs.md", "vault:secrets-engine"), {
+      VAULT_ADDR: urlOf(port),
+      VAULT_TOKEN: root,
+    });
     await site.sh("consul kv put app/colour blue; consul kv put other/colour red");
     const { data, lease_id } = await patiently(port, "GET consul/creds/app");
     const read = async (key: string) => json(`http://127.0.0.1:8500/v1/kv/${key}?token=${data.token}`);

@@ -1,4 +1,4 @@
-// The projects of the manual's pages for Go, Python and Java, each in a directory of the cache.
+// The projects of the manual's sections for Go, Python and Java, each in a directory of the cache.
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { GO_FLAGS } from "../../conformance/etcd/go-client.ts";
@@ -8,7 +8,7 @@ import { testedBlock } from "../runbooks/pages.ts";
 const CACHE = join(import.meta.dir, "../../../.cache/languages");
 
 export interface Project {
-  /** Also names the page. */
+  /** Also begins the names of its blocks. */
   readonly name: string;
   readonly toolchain: readonly string[];
   /** Downloads the library. It sees only the `manifests`, so a mistake in the program cannot cause a skip. */
@@ -18,7 +18,8 @@ export interface Project {
   readonly build?: string;
 }
 
-export const blockOf = (language: string, name: string): string => testedBlock(`reference/${language}.md`, name);
+export const blockOf = (language: string, name: string): string =>
+  testedBlock("reference/clients.md", `${language}:${name}`);
 
 export const GO: Project = {
   name: "go",
@@ -50,14 +51,14 @@ export const JAVA: Project = {
 /** What a test of the project requires. Downloads the library, unless the cache has it. */
 export async function requirementsOf(project: Project): Promise<readonly Requirement[]> {
   if (unmet(...project.toolchain).length > 0) return project.toolchain;
-  return [[`the library of docs/reference/${project.name}.md`, await install(project)]];
+  return [[`the library of the sample program in ${project.name}`, await install(project)]];
 }
 
 /** Returns the directory with the program. @throws Error with the compiler's output */
 export async function build(project: Project): Promise<string> {
   write(project, project.sources);
   const failure = await run(project, project.build ?? "");
-  if (failure !== undefined) throw new Error(`Cannot build the program of ${project.name}.md:\n${failure}`);
+  if (failure !== undefined) throw new Error(`Cannot build the sample program in ${project.name}:\n${failure}`);
   return directoryOf(project);
 }
 
@@ -71,7 +72,7 @@ async function install(project: Project): Promise<boolean> {
   write(project, project.manifests);
   const failure = await run(project, project.install);
   if (failure === undefined) writeFileSync(stamp, "");
-  else console.log(`NOTE: cannot download the library of ${project.name}.md: ${failure.slice(-500)}`);
+  else console.log(`NOTE: cannot download the library for ${project.name}: ${failure.slice(-500)}`);
   return failure === undefined;
 }
 

@@ -1,4 +1,4 @@
-// docs/reference/warm-standby.md, with a slow link between the sites. The cases build on each other.
+// The warm standby of docs/reference/recovery.md, with a slow link between the sites. The cases build on each other.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// The Kubernetes recipes of docs/reference/workloads.md, against a real API server.
+// The Kubernetes recipes of docs/reference/login.md, against a real API server.
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { stopAgents } from "../../api/agent.ts";

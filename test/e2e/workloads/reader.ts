@@ -1,4 +1,4 @@
-// A reader of docs/reference/workloads.md: an agent with ACLs, and shells for its administrator and for workloads.
+// A reader of docs/reference/login.md: an agent with ACLs, and shells for its administrator and for workloads.
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "bun:test";
@@ -8,7 +8,7 @@ import { testedBlock } from "../runbooks/pages.ts";
 
 export type Reader = Awaited<ReturnType<typeof startReader>>;
 
-export const block = (name: string) => testedBlock("reference/workloads.md", name);
+export const block = (name: string) => testedBlock("reference/login.md", name);
 
 export async function startReader() {
   const agent = await startAgent({ "acl.enabled": true });

@@ -1,4 +1,4 @@
-// The recipes of docs/reference/workloads.md, against a local issuer that signs each platform's claims.
+// The recipes of docs/reference/login.md, against a local issuer that signs each platform's claims.
 import { afterEach, expect, test } from "bun:test";
 import { bindingRuleWarning } from "../../../src/app/index.ts";
 import { stopAgents } from "../../api/agent.ts";
@@ -133,14 +133,14 @@ test.if(requires("jq", "curl"))("GitHub Actions", async () => {
 });
 
 test.if(requires("jq", "curl"))(
-  "the job of docs/reference/kv-sync.md plans a pull request, and applies a merge",
+  "the job of docs/reference/deploys.md plans a pull request, and applies a merge",
   async () => {
     const { reader, issuer } = await startWithIssuer("github", "https://token.actions.githubusercontent.com");
-    await reader.asAdmin(testedBlock("reference/kv-sync.md", "rules"));
+    await reader.asAdmin(testedBlock("reference/deploys.md", "rules"));
     await reader.admin("PUT /kv/app/old", { value: "1" });
     await reader.sh("mkdir config && printf 80 > config/port");
     const job = { sub: "repo:example/shop", aud: "konsul.example.com", repository_id: "74", repository_owner_id: "65" };
-    const { steps } = Bun.YAML.parse(testedBlock("reference/kv-sync.md", "workflow.yaml")).jobs.config;
+    const { steps } = Bun.YAML.parse(testedBlock("reference/deploys.md", "workflow.yaml")).jobs.config;
     const runJob = async (event_name: string, ref: string) => {
       const value = issuer.sign({ ...job, event_name, ref, ref_protected: String(event_name === "push") });
       issuer.intercept = ({ url }) => (url.includes("audience=") ? Response.json({ value }) : undefined);

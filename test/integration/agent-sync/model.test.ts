@@ -36,7 +36,7 @@ async function serviceViews(world, services) {
     if (service.mayBeOutdated) service.status = checks[`service:${id}`]?.Status;
     const maintenance = `_service_maintenance:${id}`;
     if (services.mayTakeMaintenances) service.isInMaintenance = maintenance in checks;
-    // As docs/reference/machines.md says, an end that arrives after a failover may end a newer maintenance.
+    // An end that arrives after a failover may end a newer maintenance.
     if (cluster.removedLateAt.get(maintenance) >= service.maintenanceSince)
       service.isInMaintenance &&= maintenance in checks;
   }

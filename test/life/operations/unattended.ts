@@ -1,5 +1,5 @@
 // Automation that starts and stops servers, and waits for /health/ready:
-// docs/reference/autopilot.md#replace-servers-automatically.
+// docs/reference/operating.md#replace-servers-automatically.
 import type { Cluster } from "../cluster.ts";
 import type { Host } from "../host.ts";
 
