@@ -104,6 +104,8 @@ export interface KonsulFsm {
   onGrowth(listener: GrowthListener): void;
   /** The same of the rows that a restore has brought in so far, which are not part of the state before its end. */
   stagedBytes(): number;
+  /** How many entries and operations of transactions this process has applied, and how many rows it has changed. */
+  replaySteps(): number;
   /** Keys of the key-value store. */
   keyCount(): number;
   /** Undefined: no backup is being brought in. */

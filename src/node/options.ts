@@ -11,7 +11,8 @@ export interface SnapshotPolicy {
   /**
    * A snapshot is taken when this many bytes of log were applied since the last one. The number limits the log that a
    * start has to replay. A random factor of up to two keeps the nodes from taking their snapshots at the same time. The
-   * limit is never less than half the size of the state. When writes pause, a sixteenth is enough.
+   * limit is never less than half the size of the state. When writes pause, a sixteenth is enough. Large rows
+   * raise it up to eightfold.
    */
   readonly thresholdBytes: number;
   /** Entries kept behind the newest one for followers that are a little late. */
@@ -70,6 +71,8 @@ export interface RaftNodeOptions {
   readonly clusterVersionMin?: number;
   /** The disk has no space for more data: the log gives back what it can. Missing: only a failed write tells. */
   readonly isShortOfSpace?: () => boolean;
+  /** The free space on the log's disk, as last measured. Missing: the log does not grow further for large rows. */
+  readonly freeBytes?: () => number;
   /** [0, 1); seeded in the simulator. */
   readonly random: () => number;
   /** A loud line for the operator: damage that was survived, restores, installs. */

@@ -183,6 +183,8 @@ export interface StateMachine {
   stagedBytes(): number;
   /** About how much memory the state takes. */
   stateBytes?(): number;
+  /** Counts the work of all entries that this process has applied, apart from copying their bytes. */
+  replaySteps?(): number;
 }
 
 /** A snapshot on its way to a follower. */

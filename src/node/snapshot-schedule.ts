@@ -1,7 +1,8 @@
 // Decides when to take a snapshot. There are three triggers:
 //
 // - Interval: a periodic check finds `thresholdEntries` new entries, a full disk, or no usable snapshot.
-// - Size: the log has grown by `thresholdBytes`, which limits what a restart must replay.
+// - Size: the log has grown by `thresholdBytes`, which limits what a restart must replay. Large rows are
+//   replayed about as quickly as a snapshot is loaded, so with them the log may grow to several times the state.
 // - Pause: the writes have paused after a smaller growth. A restart loads a snapshot much faster than it replays a log.
 //
 // Staged rows are those of a backup that is being restored. They replace the state once all of them have arrived.
@@ -15,6 +16,14 @@ import type { SnapshotStore, StateMachine } from "./ports.ts";
 const PAUSE_THRESHOLD = { share: 1 / 16, bytesMin: 2 * 1024 * 1024 };
 /** Writes count as paused if the log grows by less than `bytes` in `ms`, plus jitter. Few clusters are fully idle. */
 const PAUSE = { bytes: 32 * 1024, ms: 500 };
+/**
+ * Rows count as large if the log has `stepBytesMin` for each step of its replay. The size of an entry would not tell: a
+ * transaction of many small puts replays slowly. The log may then grow to `factor` times the state or `thresholdBytes`,
+ * whichever is less, and jitter at most doubles that.
+ */
+const LARGE_ROWS = { stepBytesMin: 1024, factor: 4 };
+/** The log's file never shrinks, so large rows may add only so much to it. */
+const EXTRA_GROWTH = { bytesMax: 256 * 1024 * 1024, freeShare: 1 / 20 };
 
 export interface SnapshotScheduleOptions {
   readonly driver: Driver;
@@ -23,6 +32,7 @@ export interface SnapshotScheduleOptions {
   readonly policy: SnapshotPolicy;
   readonly random: () => number;
   readonly growth: LogGrowth;
+  readonly freeBytes: () => number;
   readonly isTaking: () => boolean;
   /** The encoded size of the last snapshot that this process wrote, or 0. */
   readonly lastStateBytes: () => number;
@@ -41,13 +51,21 @@ export class SnapshotSchedule {
    * snapshots at different times.
    */
   #jitter = 0;
+  /** The state machine's `replaySteps` when the last snapshot began. */
+  #markedSteps = 0;
 
   constructor(options: SnapshotScheduleOptions) {
     this.#options = options;
   }
 
   start(): void {
+    this.mark();
     this.#waitForInterval();
+  }
+
+  /** Call this when a snapshot begins. */
+  mark(): void {
+    this.#markedSteps = this.#options.machine.replaySteps?.() ?? 0;
   }
 
   stop(): void {
@@ -64,16 +82,28 @@ export class SnapshotSchedule {
     // Count the bytes of log since the last snapshot began, without the staged rows: a snapshot of those would be
     // wasted. They count as soon as they have replaced the state.
     const since = growth.sinceMark - machine.stagedBytes();
-    const isDue = since >= policy.thresholdBytes * (1 + this.#jitter);
+    const usualBytes = policy.thresholdBytes * (1 + this.#jitter);
     const isDueInPause = since >= Math.max(PAUSE_THRESHOLD.bytesMin, PAUSE_THRESHOLD.share * policy.thresholdBytes);
-    if (!(isDue || isDueInPause) || this.#options.isTaking() || this.#isStopped) return;
+    if (!(since >= usualBytes || isDueInPause) || this.#options.isTaking() || this.#isStopped) return;
     // Wait until the log has grown by half the size of the state, so that the cost of snapshots stays in proportion to
     // the writes.
     const lastBytes = Math.max(this.#options.lastStateBytes(), snapshots.list().at(-1)?.sizeBytes ?? 0);
     // The current size is checked too, because deletes may have shrunk the state since the last snapshot.
     if (since < lastBytes / 2 && since < (machine.stateBytes?.() ?? Infinity) / 2) return;
-    if (isDue || isPaused) this.#options.take();
-    else this.#pauseTimer ??= this.#waitForPause();
+    if (since >= this.#dueBytes(since, usualBytes) || (isPaused && isDueInPause)) this.#options.take();
+    else if (isDueInPause) this.#pauseTimer ??= this.#waitForPause();
+  }
+
+  /** The growth at which the size trigger is met. */
+  #dueBytes(since: number, usualBytes: number): number {
+    const { machine, policy, freeBytes } = this.#options;
+    const stepCount = (machine.replaySteps?.() ?? Infinity) - this.#markedSteps;
+    if (since < LARGE_ROWS.stepBytesMin * stepCount) return usualBytes;
+    const stateBytes = Math.min(machine.stateBytes?.() ?? 0, policy.thresholdBytes);
+    // The log reaches back to the older of two snapshots, so it holds the extra growth twice.
+    const extraBytes = Math.min(EXTRA_GROWTH.bytesMax, EXTRA_GROWTH.freeShare * freeBytes()) / 2;
+    const pacedBytes = LARGE_ROWS.factor * stateBytes * (1 + this.#jitter);
+    return Math.max(usualBytes, Math.min(pacedBytes, usualBytes + extraBytes));
   }
 
   #waitForInterval(): void {

@@ -18,7 +18,7 @@ interface Given {
 }
 
 /** A single node whose thresholds have no random part. */
-function given(policy: Partial<SnapshotPolicy>): Given {
+function given(policy: Partial<SnapshotPolicy>, freeBytes = 0): Given {
   const clock = createManualClock();
   const log = createMemoryLogStore((task) => clock.defer(task));
   const disk: Given["disk"] = { isHeld: false, waiting: [] };
@@ -37,6 +37,7 @@ function given(policy: Partial<SnapshotPolicy>): Given {
     transport: createNoTransport(),
     machine: createKonsulFsm(),
     random: () => 0,
+    freeBytes: () => freeBytes,
     cacheBytesMax: 1 << 23,
     snapshotPolicy: { thresholdBytes: 10_000, trailingEntries: 1e9, trimStepEntries: 3, ...policy },
   });
@@ -177,4 +178,62 @@ test("when writes pause, a snapshot replaces a log of more than half the state",
   expect(burstThenTrickle(8)).toEqual([0, 1]);
   expect(burstThenTrickle(3)).toEqual([1, 1]);
   expect(burstThenTrickle(2)).toEqual([1, 2]);
+});
+
+const MIB = 1024 * 1024;
+
+function putOf(key: string, bytes: number) {
+  return { kind: "kv-set", key: utf8(key), value: new Uint8Array(bytes), flags: 0n } as const;
+}
+
+/** Repeats the commands without a pause. Returns the growth of the log at which the first snapshot begins, in MiB. */
+function growthUntilSnapshot({ node, clock, disk }: Given, commands: readonly Uint8Array[]): number {
+  disk.isHeld = true;
+  let bytes = 0;
+  for (let at = 0; disk.waiting.length === 0; at += 1) {
+    const data = commands[at % commands.length];
+    node.propose(data, clock.now() + 2000, () => undefined);
+    clock.advance(20);
+    bytes += entrySize({ data });
+  }
+  return Math.floor(bytes / MIB);
+}
+
+const largePuts = (count: number) => Array.from({ length: count }, (_, at) => encodeCommand(putOf(`k${at}`, MIB / 4)));
+
+test("with large rows, the log grows with the state, up to a multiple of the setting", () => {
+  const growthAt = (thresholdBytes: number, puts: number): number =>
+    growthUntilSnapshot(given({ thresholdBytes }, 1e12), largePuts(puts));
+  expect([growthAt(4 * MIB, 1), growthAt(4 * MIB, 8), growthAt(4 * MIB, 24), growthAt(MIB, 1)]).toEqual([4, 8, 16, 1]);
+});
+
+test("large rows add at most a twentieth of the free space and 256 MiB to the log, which holds two rounds", () => {
+  const growthAt = (freeBytes: number): number =>
+    growthUntilSnapshot(given({ thresholdBytes: 4 * MIB }, freeBytes), largePuts(16));
+  expect([growthAt(0), growthAt(120 * MIB)]).toEqual([4, 4 + 3]);
+  expect(growthUntilSnapshot(given({ thresholdBytes: 48 * MIB }, 1e12), largePuts(192))).toBe(48 + 128);
+});
+
+test("a large entry of many small rows or operations, or many small entries, do not let the log grow further", () => {
+  const growthWith = (command): number => {
+    const one = given({ thresholdBytes: 2 * MIB }, 1e12);
+    for (const data of largePuts(4)) one.node.propose(data, one.clock.now() + 2000, () => undefined);
+    return growthUntilSnapshot(one, [encodeCommand(command)]);
+  };
+  const puts = Array.from({ length: 64 }, (_, at) => putOf(`small/${at}`, 200));
+  const success = puts.map(({ key, value }) => ({ kind: "put", put: { key, value, lease: "", wantsBefore: false } }));
+  expect(growthWith({ kind: "etcd-txn", comparisons: [], success, failure: [] })).toBeLessThan(2);
+  // These change no row, as the values stay the same.
+  const operations = puts.map((put) => ({ ...put, verb: "set", index: 0, session: "" }));
+  expect(growthWith({ kind: "txn", operations })).toBeLessThan(2);
+  expect(growthWith(puts[0])).toBeLessThan(2);
+});
+
+test("a pause takes its snapshot also with large rows", () => {
+  const one = given({ thresholdBytes: 4 * MIB }, 1e12);
+  for (const data of largePuts(20)) one.node.propose(data, one.clock.now() + 2000, () => undefined);
+  one.clock.advance(100);
+  expect(one.snapshots.list()).toEqual([]);
+  one.clock.advance(2000);
+  expect(one.snapshots.list()).toHaveLength(1);
 });

@@ -89,26 +89,32 @@ export function reclaimDiskSpace(clock: Clock, replica: Replica): () => void {
   );
 }
 
-/**
- * Returns a function for the last measured space on the log's disk. Each call starts another measurement in the
- * background, since a network disk that hangs must not block the caller.
- */
+/** Returns a function for the last measured space on the log's disk. */
 export function watchDiskSpace(
   { limits, raft }: Pick<Config, "limits" | "raft">,
   clock: Clock,
   freeInLog: () => number,
 ): () => Room {
-  let room: Room = "enough";
+  return lastMeasured<Room>(clock, "enough", async () => roomIn(raft.dataDir, limits.diskReserveBytes, freeInLog()));
+}
+
+/** Returns a function for the last measured free bytes on the log's disk, without the reserve. */
+export function watchFreeBytes({ limits, raft }: Pick<Config, "limits" | "raft">, clock: Clock): () => number {
+  return lastMeasured(clock, 0, async () => spareBytesIn(raft.dataDir, limits.diskReserveBytes, 0));
+}
+
+/** Each call starts another measurement in the background, since a network disk that hangs must not block the caller. */
+function lastMeasured<Value>(clock: Clock, unknown: Value, measure: () => Promise<Value>): () => Value {
+  let value = unknown;
   let [isMeasuring, measuredAt] = [false, -Infinity];
-  const measure = async (): Promise<Room> => roomIn(raft.dataDir, limits.diskReserveBytes, freeInLog());
   const poll = async (): Promise<void> => {
     isMeasuring = true;
     // If the directory is missing, the log itself reports that.
-    room = await measure().catch((): Room => "enough");
+    value = await measure().catch(() => unknown);
     [isMeasuring, measuredAt] = [false, clock.now()];
   };
   return () => {
     if (!isMeasuring && clock.now() - measuredAt >= POLL_MS) void poll();
-    return room;
+    return value;
   };
 }

@@ -31,7 +31,14 @@ import { ownMember, raftSettings } from "../node-settings.ts";
 import type { NodeStart } from "../start-options.ts";
 import { markOnFailure, ROLLED_BACK } from "./membership/directory-marks.ts";
 import { createFormationMemory, openFormationFile } from "./membership/formation-file.ts";
-import { diskChecks, ownSpareBytes, watchDiskSpace, watchFullDisks, type DiskWatch } from "./full-disk.ts";
+import {
+  diskChecks,
+  ownSpareBytes,
+  watchDiskSpace,
+  watchFreeBytes,
+  watchFullDisks,
+  type DiskWatch,
+} from "./full-disk.ts";
 import { form } from "./membership/join-cluster.ts";
 import { findLostMembership, rejoin, type LostMembership } from "./membership/lost-membership.ts";
 import { isOlderCopy } from "./membership/older-copy.ts";
@@ -209,6 +216,7 @@ async function openNode(
     transport: peers?.transport ?? createNoTransport(),
     machine: fsm,
     isShortOfSpace,
+    ...(options.isDev ? {} : { freeBytes: watchFreeBytes(config, clock) }),
     note: (message) => logger.warn(message),
     commandVersion: CLUSTER_VERSION_MAX,
     clusterVersionMin: CLUSTER_VERSION_MIN,

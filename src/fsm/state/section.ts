@@ -16,6 +16,8 @@ export interface RestoredSection {
 export interface Section extends RestoredSection {
   readonly format: StoredRowFormat<unknown> | RowFormat<unknown>;
   readonly sizeBytes: number;
+  /** How many rows were written or deleted since the table was created. */
+  readonly changeCount: number;
   freeze(): FrozenSection;
   clear(): void;
 }

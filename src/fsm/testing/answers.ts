@@ -169,10 +169,10 @@ type Commands =
 /** These need an idempotency key, and a state does not list its keys. The state hash covers their rows. */
 type ByOnceKey = "hasResultOf" | "writeIndexOf";
 
-/** The change feed is a window on what this process saw. */
+/** The change feed and the steps of a replay are of what this process saw. */
 const STATE: Questions<
   KonsulFsm,
-  Commands | ByOnceKey | "freeze" | "changes" | "hasChangedSince" | "logIndexOf" | "readOnlyTxn"
+  Commands | ByOnceKey | "freeze" | "changes" | "replaySteps" | "hasChangedSince" | "logIndexOf" | "readOnlyTxn"
 > = {
   appliedIndex: (fsm) => fsm.appliedIndex,
   stateIndex: (fsm) => fsm.stateIndex,

@@ -89,7 +89,7 @@ export function snapshotMeta(index: LogIndex, more: Partial<SnapshotMeta> = {}):
 /** The ports that a test watches or breaks, and the settings that it is about. */
 export interface ClusterOfOneOptions extends Pick<
   RaftNodeOptions,
-  "stored" | "clock" | "log" | "snapshots" | "transport" | "machine" | "random"
+  "stored" | "clock" | "log" | "snapshots" | "transport" | "machine" | "random" | "freeBytes"
 > {
   readonly cacheBytesMax: number;
   readonly settings?: Partial<Pick<RaftNodeOptions, "timing" | "commandVersion" | "boot">> | undefined;
