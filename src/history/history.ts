@@ -259,11 +259,12 @@ export class History {
     this.#spentBytes = isShort || this.#isFailing ? this.#spentBytes + size : 0;
     const isTooMuch = this.#spentBytes > spareBytes || this.#waitingBytes + size > WAITING_BYTES_MAX;
     if (isTooMuch || this.#unrecorded !== undefined) return this.#drop(until, isShort);
+    const isQueued = this.#waitingBytes > 0;
     this.#waitingBytes += size;
     const buffer = batch?.bytes.buffer;
     const transfer = buffer instanceof ArrayBuffer ? [buffer] : [];
     void this.#thread
-      .call("append", batch === undefined ? { until, time } : { batch, until, time }, transfer)
+      .call("append", batch === undefined ? { until, time, isQueued } : { batch, until, time, isQueued }, transfer)
       .then(
         () => (this.#isFailing = false),
         (cause: unknown) => this.#fail(cause),

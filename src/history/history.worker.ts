@@ -1,7 +1,6 @@
-import { rmSync } from "node:fs";
 import { SQLiteError } from "bun:sqlite";
 import { messageOf } from "../base/index.ts";
-import { collectOnRequest, goBehindOtherThreads } from "../storage/index.ts";
+import { collectOnRequest, goBehindOtherThreads, removeDatabase } from "../storage/index.ts";
 import { UnsupportedFormat } from "./history-file.ts";
 import { RetainedHistory } from "./retention.ts";
 import { findBatches } from "./scan.ts";
@@ -77,6 +76,7 @@ function file(): RetainedHistory {
 }
 
 function fileAt(now: number): RetainedHistory {
+  file().segments.flushPostponed();
   file().expire(now);
   return file();
 }
@@ -106,7 +106,7 @@ function openFile(
     else if (!(cause instanceof SQLiteError) || !DAMAGE.test(cause.code ?? "")) throw cause;
     else note = `The history was corrupt, and was reset: ${cause.message}`;
   }
-  for (const end of ["", "-wal", "-shm"]) rmSync(`${path}${end}`, { force: true });
+  removeDatabase(path);
   const empty = new Segments(path, bytesMax);
   empty.file.setFact("lineage", lineage);
   return { segments: empty, note };

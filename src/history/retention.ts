@@ -84,7 +84,7 @@ export class RetainedHistory {
     return latest;
   }
 
-  append({ batch, until, time }: WorkerCalls["append"]["request"]): void {
+  append({ batch, until, time, isQueued }: WorkerCalls["append"]["request"]): void {
     const { readings, erasures } = readingsAndErasuresIn(batch?.bytes ?? EMPTY_BYTES);
     try {
       // This must precede the append: if the process crashes in between, the entries are replayed from the log.
@@ -92,7 +92,8 @@ export class RetainedHistory {
       this.#erase(erasures);
     } finally {
       const cleaned = batch && clean(batch, [...erasures, ...exclusionsOf(this.#excluded)]);
-      this.segments.append(cleaned && batch.hasLargeEntry === true ? this.#withinShare(cleaned) : cleaned, until, time);
+      const limited = cleaned && batch.hasLargeEntry === true ? this.#withinShare(cleaned) : cleaned;
+      this.segments.append(limited, until, time, isQueued);
     }
   }
 

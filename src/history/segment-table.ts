@@ -111,8 +111,8 @@ export class SegmentTable {
     return [...counted.values()].flat();
   }
 
-  /** Replaces the bytes for which `edit` returns new ones. Skips segments that fail the test. */
-  rewrite(edit: (bytes: Uint8Array) => Uint8Array | undefined, isWanted: SegmentTest): void {
+  /** Replaces the bytes for which `edit` returns new ones. Skips segments that fail the test. Yields after each change. */
+  *rewrite(edit: (bytes: Uint8Array) => Uint8Array | undefined, isWanted: SegmentTest): Generator<undefined, void> {
     const next = this.#database.query<SegmentRow, [number]>(
       "SELECT rowid, first, keys FROM segments WHERE rowid > ? ORDER BY rowid LIMIT 1",
     );
@@ -120,8 +120,9 @@ export class SegmentTable {
       const { rowid, keys } = found;
       if (!isWanted(keys)) continue;
       const bytes = edit(this.#bytesOf(rowid) ?? EMPTY_BYTES);
-      if (bytes !== undefined)
-        this.#database.run("UPDATE segments SET bytes = ? WHERE rowid = ?", [compress(bytes), rowid]);
+      if (bytes === undefined) continue;
+      this.#database.run("UPDATE segments SET bytes = ? WHERE rowid = ?", [compress(bytes), rowid]);
+      yield undefined;
     }
   }
 

@@ -62,7 +62,13 @@ export interface WorkerCalls {
   };
   /** New changes. Without a batch: nothing else changed up to `until`. If the call fails, they stay in memory. */
   append: {
-    readonly request: { readonly batch?: RecordedBatch; readonly until: LogIndex; readonly time: number };
+    readonly request: {
+      readonly batch?: RecordedBatch;
+      readonly until: LogIndex;
+      readonly time: number;
+      /** Earlier changes were still waiting for the Worker. */
+      readonly isQueued?: boolean;
+    };
     readonly response: void;
   };
   /** The last entry whose values would have taken too much of the file; 0: none since startup. */

@@ -1,5 +1,5 @@
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { closeSync, cpSync, existsSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
 
 /** The folders of a node's data. */
 export interface DataFolders {
@@ -41,9 +41,21 @@ export function storePaths({ dataDir, raftDir }: DataFolders): StorePaths {
   };
 }
 
-/** With all that SQLite may have left beside it. */
+/**
+ * The existing files of a database. After a crash it is intact only with its journal or WAL, so they are copied, moved
+ * and deleted together. The database comes first: SQLite discards the others if it is missing.
+ */
+export function databaseFiles(path: string): readonly string[] {
+  return ["", "-wal", "-journal", "-shm"].map((suffix) => `${path}${suffix}`).filter((file) => existsSync(file));
+}
+
 export function removeDatabase(path: string): void {
-  for (const suffix of ["", "-wal", "-journal", "-shm"]) rmSync(`${path}${suffix}`, { force: true });
+  for (const file of databaseFiles(path)) rmSync(file, { force: true });
+}
+
+/** Copies a database that no process has open into a directory, where it keeps its name. */
+export function copyDatabase(path: string, directory: string): void {
+  for (const file of databaseFiles(path)) cpSync(file, join(directory, basename(file)));
 }
 
 /** Makes the file, or takes the place of the old one in one step. Durable on return. */

@@ -1,7 +1,16 @@
 export { collectEverywhere, collectOnRequest } from "./collect-garbage.ts";
 export { lockFolder } from "./dir-lock.ts";
 export { readEntries, writeEntries } from "./entry-codec.ts";
-export { replaceFile, storePaths, syncDirectory, type DataFolders, type StorePaths } from "./files.ts";
+export {
+  copyDatabase,
+  databaseFiles,
+  removeDatabase,
+  replaceFile,
+  storePaths,
+  syncDirectory,
+  type DataFolders,
+  type StorePaths,
+} from "./files.ts";
 export { markFolder, readFolderMark, type FolderMark } from "./folder-mark.ts";
 export { openLogStore } from "./log-store.ts";
 export {

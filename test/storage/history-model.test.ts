@@ -142,7 +142,7 @@ class Server {
     const old = this.path;
     await (isKilled ? this.history.state() : this.history.close());
     this.#starts += 1;
-    for (const suffix of ["", "-wal"]) if (existsSync(old + suffix)) copyFileSync(old + suffix, this.path + suffix);
+    for (const suffix of ["", "-journal"]) if (existsSync(old + suffix)) copyFileSync(old + suffix, this.path + suffix);
     if (isKilled) await this.history.close();
   }
 

@@ -2,7 +2,7 @@ import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Database } from "bun:sqlite";
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { openHistory } from "../../src/agent/server/history/open-history.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { checkKnown, keyAt } from "../../src/app/index.ts";
@@ -11,6 +11,7 @@ import { BackupRows, createKonsulFsm, readKvRow, readState } from "../../src/fsm
 import { applyNext, drain, randomLog, restoreFrom } from "../../src/fsm/testing/log.ts";
 import { BatchWriter, readBatch } from "../../src/history/batch.ts";
 import { History } from "../../src/history/index.ts";
+import { HistoryThread } from "../../src/history/history-thread.ts";
 import { Segments } from "../../src/history/segments.ts";
 import { until as waitUntil } from "../until.ts";
 
@@ -370,7 +371,7 @@ describe("the history", () => {
     };
     segments.append(batch(1), 1, 1);
     segments.append(batch(2), 1, 1);
-    for (const end of ["", "-wal"]) copyFileSync(`${path}${end}`, `${path} later${end}`);
+    copyFileSync(path, `${path} later`);
     const later = new Segments(`${path} later`);
     expect([
       later.until,
@@ -381,6 +382,11 @@ describe("the history", () => {
   });
 
   test("keeps the changes just before a large restore if the process dies before the end of it is written", async () => {
+    // Queued appends would be written together with the end of the restore.
+    const call = Reflect.get(HistoryThread.prototype, "call");
+    using _ = spyOn(HistoryThread.prototype, "call").mockImplementation(function (op, request, transfer) {
+      return call.call(this, op, op === "append" ? { ...request, isQueued: false } : request, transfer);
+    });
     const fsm = createKonsulFsm();
     const { history } = await follow("before a restore", fsm);
     for (const key of ["a", "b"]) set(fsm, key, "v".repeat(300_000));
@@ -389,7 +395,7 @@ describe("the history", () => {
     restore(fsm, createKonsulFsm(), 1000);
     await history.state();
     const path = join(folder, "before a restore");
-    for (const end of ["", "-wal"]) copyFileSync(`${path}${end}`, `${path} later${end}`);
+    copyFileSync(path, `${path} later`);
     const later = new Segments(`${path} later`);
     const keys = [...later.read({ afterIndex: 0, until: 9 })].flatMap((bytes) => [...readBatch(bytes, { table: KV })]);
     expect([later.until, keys.map(({ key }) => fromUtf8(key))]).toEqual([4, ["a", "b", "c"]]);
@@ -441,7 +447,6 @@ describe("the history", () => {
     const other = await follow("damaged", createKonsulFsm(), { lineage: "other" });
     expect(other.warnings).toEqual([expect.stringContaining("another cluster")]);
     await other.history.close();
-    for (const end of ["-wal", "-shm"]) rmSync(join(folder, `damaged${end}`), { force: true });
     await Bun.write(join(folder, "damaged"), "no database ".repeat(1000));
     const third = await follow("damaged", createKonsulFsm());
     expect(third.warnings).toEqual([expect.stringContaining("corrupt")]);

@@ -1,9 +1,10 @@
-import { cpSync, existsSync, mkdirSync, renameSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, renameSync } from "node:fs";
+import { basename, join } from "node:path";
 import { messageOf } from "../../base/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
 import { History } from "../../history/index.ts";
 import type { Identity } from "../../node/index.ts";
+import { copyDatabase, databaseFiles } from "../../storage/index.ts";
 import { lineageOf } from "../identity.ts";
 import { createSystemClock } from "../system-clock.ts";
 import { unfinished } from "../unfinished.ts";
@@ -37,8 +38,7 @@ export class RecoveredHistory {
     if (!existsSync(join(this.#from, FILE))) return;
     await this.#try(async () => {
       mkdirSync(this.#copy, { mode: 0o700 });
-      for (const name of [FILE, `${FILE}-wal`])
-        if (existsSync(join(this.#from, name))) cpSync(join(this.#from, name), join(this.#copy, name));
+      copyDatabase(join(this.#from, FILE), this.#copy);
       const history = new History({
         path: join(this.#copy, FILE),
         lineage: lineageOf(identity),
@@ -62,7 +62,7 @@ export class RecoveredHistory {
       await this.#try(async () => {
         await history.adopt(lineageOf(identity));
         await history.close();
-        renameSync(join(this.#copy, FILE), join(folder, FILE));
+        for (const file of databaseFiles(join(this.#copy, FILE))) renameSync(file, join(folder, basename(file)));
       });
   }
 

@@ -1,9 +1,9 @@
-import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../../base/index.ts";
 import { History, type HistoryOptions } from "../../../history/index.ts";
 import type { KonsulFsm } from "../../../fsm/index.ts";
 import type { SnapshotStore } from "../../../node/index.ts";
+import { databaseFiles, removeDatabase } from "../../../storage/index.ts";
 import type { NodeStart } from "../../start-options.ts";
 
 /** The history's share of the disk reserve. The rest is for deletes, and for the snapshot after them. */
@@ -24,8 +24,8 @@ export async function openHistory(
   const path = isDev ? ":memory:" : join(config.dataDir, "history.db");
   if (keptMs === 0 || bytesMax === 0) {
     // It would keep old values beyond the limit, and no erasure would reach them.
-    if (!isDev && existsSync(path)) {
-      for (const suffix of ["", "-wal", "-shm"]) rmSync(`${path}${suffix}`, { force: true });
+    if (!isDev && databaseFiles(path).length > 0) {
+      removeDatabase(path);
       logger.warn("Deleted the history, because history.keep or history.max_bytes is 0", { path });
     }
     return undefined;

@@ -1,9 +1,11 @@
-import { closeSync, cpSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, messageOf, ok, pause, type Clock, type Result } from "../../../base/index.ts";
 import type { BootstrapOutcome } from "../../../cluster/index.ts";
 import type { Config } from "../../../config/index.ts";
 import {
+  copyDatabase,
+  removeDatabase,
   lastQuarantine,
   quarantine,
   readMembershipRecord,
@@ -242,10 +244,10 @@ function quarantineData(
 /** A copy that has served has recorded its own changes under the cluster's indexes. The others send theirs again. */
 function moveHistory({ dataDir, raft }: Config, logger: Logger): void {
   try {
-    const names = ["history.db-wal", "history.db"].filter((name) => existsSync(join(dataDir, name)));
+    const path = join(dataDir, "history.db");
     // The raft directory may be on another disk.
-    for (const name of names) cpSync(join(dataDir, name), join(raft.dataDir, name));
-    for (const name of names) rmSync(join(dataDir, name));
+    copyDatabase(path, raft.dataDir);
+    removeDatabase(path);
   } catch (cause) {
     logger.warn("Cannot move the history of the older copy aside: stop this node and delete history.db*", {
       reason: messageOf(cause),
