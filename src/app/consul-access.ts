@@ -138,7 +138,8 @@ class RulePermissions implements Permissions {
   }
 
   get name(): string {
-    return this.#rules.name;
+    // A client agent learns the default from its servers, so it may change.
+    return this.#isAllowedByDefault ? `${this.#rules.name} or default` : this.#rules.name;
   }
 
   allows(permission: ConsulPermission): boolean {

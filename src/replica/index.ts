@@ -50,3 +50,4 @@ export { LANE_TIMEOUTS } from "./isolation/write-lanes.ts";
 export type { WriteOptions } from "./writes/own-write.ts";
 export { isLiteralKey } from "./writes/literal-keys.ts";
 export { keysUnder } from "./reads/retractions.ts";
+export { costOf, PAGE_CACHES, PAGE_VALUE_BYTES_MAX, PageCache } from "./reads/page-cache.ts";

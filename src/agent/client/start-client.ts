@@ -153,7 +153,7 @@ class ClientAgent implements Agent {
     this.#serveHttp({ requests, audit });
     const lookups = this.#createLookups();
     const stopDns = this.#startDns(lookups);
-    const stopSweeps = sweepRowCaches(clock, this.#catalog.replica.fsm.registry);
+    const stopSweeps = sweepRowCaches(clock, this.#catalog.replica.fsm.registry, this.#options.config);
     return { requests, audit, process, lookups, stopDns, stopSweeps };
   }
 

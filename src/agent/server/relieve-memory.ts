@@ -1,7 +1,7 @@
 import type { PagingSnapshots } from "../../app/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
 import type { NodeStart } from "../start-options.ts";
-import { rowCachesOf } from "../sweep-row-caches.ts";
+import { clearRowCaches } from "../sweep-row-caches.ts";
 
 /**
  * Under memory pressure, empties the caches of rows, and ends the reads that keep an earlier state for as long as their
@@ -13,7 +13,7 @@ export function relieveMemory(
   pagingSnapshots: PagingSnapshots,
 ): () => void {
   return memory.onPressure(() => {
-    for (const cache of rowCachesOf(fsm.registry)) cache.clear();
+    clearRowCaches(fsm.registry);
     const [backups, lists] = [fsm.cancelBackups(), pagingSnapshots.clear()];
     if (backups + lists === 0) return;
     logger.warn("Cancelled reads of an earlier state, to free memory", {

@@ -103,7 +103,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   stops.push(relieveMemory(options, replica.fsm, context.pagingSnapshots));
   const detour = peers && startDetour(options, replica, peers, context.ownNodeName);
   stops.push(detour?.stop);
-  stops.push(sweepRowCaches(clock, replica.fsm.registry));
+  stops.push(sweepRowCaches(clock, replica.fsm.registry, options.config));
   const requests = new RequestMetrics(metrics);
   const aclGuard = new UnsetAclGuard(parts);
   const http = { config, peers, machines, detour, aclGuard, requests, audit };

@@ -24,7 +24,7 @@ const ALL = utf8("");
 const ABSENT = "none";
 
 /** A moment reads as the others do. */
-const KEYS: Questions<KvQueries, "moment" | "hasChangedSince" | "range" | "keys" | "entries"> = {
+const KEYS: Questions<KvQueries, "moment" | "pages" | "hasChangedSince" | "range" | "keys" | "entries"> = {
   get: (kv) => [...kv.names({ prefix: ALL })].map((key) => kv.get(key)),
   valueBytesOf: (kv) => [...kv.names({ prefix: ALL })].map((key) => kv.valueBytesOf(key)),
   pairs: (kv) => [...kv.pairs({ prefix: ALL })],

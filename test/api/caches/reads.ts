@@ -89,8 +89,8 @@ function readsOfLine(world: World, written: string): Read[] {
   if (kind === "DNS") return [dnsRead(name, argument)];
   return world.tokens.map((_, token) => {
     if (kind === "WATCH") return watchRead(world, token, { ...under(name), start_revision: Number(argument) });
-    if (kind !== "RANGE") return httpRead(world, token, line);
-    const range = { ...under(name), revision: Number(argument) };
+    if (kind !== "RANGE" && kind !== "NAMES") return httpRead(world, token, line);
+    const range = { ...under(name), revision: Number(argument), keys_only: kind === "NAMES" };
     return grpcRead(world, token, { method: "KV/Range", messages: [M.RangeRequest, M.RangeResponse] }, range);
   });
 }

@@ -14,6 +14,7 @@ interface Row {
 }
 
 const LISTS = "replica/reads/shared-lists.ts";
+const PAGE_RUNS = "api/consul/page-runs.ts";
 const LIST_ROWS = "api/consul/registry/list-rows.ts";
 const SHARED_READS = "datacenter/shared-reads.ts";
 const ACL_CACHE = "agent/client/acl-cache.ts";
@@ -32,12 +33,26 @@ export const ROWS: Readonly<Record<string, Row>> = {
     reads: ["GET /kv/?prefix=web/", "GET /kv/?readable&folders", "GET /services/", "GET /v1/session/list"],
     lags: /max_age=/,
   },
-  "Rendered keys": {
+  "Rendered pages": {
     edits: [
-      cached("api/consul/key-rows.ts", "const run = «runs.get(source)»;"),
-      fault("api/consul/key-rows.ts", 'if («!allows({ resource: "key", level: "read", name })») return', "false"),
+      cached(PAGE_RUNS, "const run = «RUNS.get(form, page)»;"),
+      memoized("fsm/kv/kv-queries.ts", "«newestOfPages».getOrInsertComputed"),
+      fault(PAGE_RUNS, "return «run.allowedFor === this.#name» ||", "true"),
+      fault(PAGE_RUNS, "«joins?.isCurrent(run.stamp) !== true»", "false"),
     ],
-    reads: ["GET /v1/kv/?recurse", "GET /v1/kv/web/?recurse"],
+    reads: [
+      "GET /v1/kv/?recurse",
+      "GET /v1/kv/web/?recurse",
+      "GET /v1/health/service/bulk",
+      "GET /v1/catalog/service/web",
+    ],
+  },
+  "Encoded pages": {
+    edits: [
+      cached("api/etcd/encode-keys.ts", "const known = «PAGES.get(form, page)»;"),
+      fault("api/etcd/encode-keys.ts", "${«views.isNames === true»}", "false"),
+    ],
+    reads: ["RANGE web/ 0", "NAMES web/ 0"],
   },
   "Joined rows": {
     edits: [
@@ -246,7 +261,7 @@ export const EDITS: readonly Edit[] = Object.values(ROWS).flatMap(({ edits }) =>
 
 /** The files of an agent that look like a cache, by the reason why they need no row. */
 export const NO_ROW: Readonly<Record<string, readonly string[]>> = {
-  "A row edits its caller": ["api/dns/response-cache.ts"],
+  "A row edits its caller": ["api/dns/response-cache.ts", "replica/reads/page-cache.ts"],
   "It is an index of all rows, not a copy of an answer": ["acl/stored-secrets.ts", "api/consul/acl/policy-ids.ts"],
   "It answers no request": ["acl/application.ts", "raft/log/entry-cache.ts", "storage/head-record.ts"],
   "It follows from one object that never changes": [
