@@ -25,10 +25,15 @@ test("a large forwarded response keeps its length, type and body, also for HTTP/
     expect((await leader.call(`PUT /v1/kv/large`, value)).status).toBe(200);
     for (const version of ["1.0", "1.1"]) {
       const rest = `/v1/kv/large?raw HTTP/${version}\r\nHost: localhost\r\nConnection: close\r\n\r\n`;
-      const [direct, { head, body }] = [await exchange(leader.url, `GET ${rest}`), await exchange(agent.url, `GET ${rest}`)];
+      const [direct, { head, body }] = [
+        await exchange(leader.url, `GET ${rest}`),
+        await exchange(agent.url, `GET ${rest}`),
+      ];
       expect(head).toMatch(new RegExp(`^content-length: ${size}\\r?$`, "im"));
       expect(head).not.toMatch(/transfer-encoding/i);
-      expect(/^content-type.*/im.exec(head)[0].toLowerCase()).toBe(/^content-type.*/im.exec(direct.head)[0].toLowerCase());
+      expect(/^content-type.*/im.exec(head)[0].toLowerCase()).toBe(
+        /^content-type.*/im.exec(direct.head)[0].toLowerCase(),
+      );
       expect(body.toString() === value).toBe(true);
       expect((await exchange(agent.url, `HEAD ${rest}`)).body).toHaveLength(0);
     }

@@ -23,9 +23,12 @@ async function sendCountOf(script: string): Promise<number> {
   return trace.match(/\b(?:sendto|sendmsg|writev)\(/g)?.length ?? 0;
 }
 
-test.if(requires("strace"))("the runtime still sends the head of a late response in pieces, or else delete late-responses.ts", async () => {
-  expect(await sendCountOf(serverWith("(response) => response"))).toBeGreaterThan(15);
-});
+test.if(requires("strace"))(
+  "the runtime still sends the head of a late response in pieces, or else delete late-responses.ts",
+  async () => {
+    expect(await sendCountOf(serverWith("(response) => response"))).toBeGreaterThan(15);
+  },
+);
 
 test.if(requires("strace"))("a late response takes a few system calls", async () => {
   const imports = `
