@@ -6,6 +6,7 @@ import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { ReachabilityOptions } from "../cluster/reachability.ts";
 import { Usage } from "../usage/usage.ts";
+import { BootstrapToken } from "./bootstrap-token.ts";
 import { CachedView } from "./cached-view.ts";
 import { ClusterDates } from "./cluster-dates.ts";
 import { ExpiringTokens } from "./expiring-tokens.ts";
@@ -60,6 +61,7 @@ export class Insight {
   readonly maintenanceEnds: MaintenanceEnds;
   readonly usage: Usage;
   readonly expiringTokens: ExpiringTokens;
+  readonly bootstrapToken: BootstrapToken;
   /** The index of the last change of any key that this server has seen. */
   keysChangedAt: LogIndex;
   /** The response of `/cluster/servers`. */
@@ -98,6 +100,7 @@ export class Insight {
     this.levels = new ServiceLevels({ replica, clock, ends: this.maintenanceEnds });
     this.usage = new Usage(replica, clock, options.limits);
     this.expiringTokens = new ExpiringTokens(options);
+    this.bootstrapToken = new BootstrapToken(replica);
     this.serversView = new CachedView(clock);
     this.securityView = new CachedView(clock);
     this.backupViews = new CachedView(clock);

@@ -1,5 +1,6 @@
 import type { MemberKey } from "../../../base/index.ts";
 import type { ServerContext } from "../../context.ts";
+import { configuredTokenHash } from "../../initial-token.ts";
 import { DAY_MS } from "../last-day.ts";
 import { FAILING_AUDIT } from "./failing-audit.ts";
 import { memberNames, type ProblemEntry, type Status } from "./problem.ts";
@@ -137,6 +138,26 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
         server,
         title: `Server ${label} runs without ACLs in a secured cluster`,
         text: "It serves all data without a token, and will not start again without acl.enabled. Set that to true and restart the server, or to false and reload it to open the cluster.",
+      };
+    },
+  },
+  {
+    kind: "initial_token_unused",
+    delayMs: START_MS,
+    isAnnounced: true,
+    *find({ access, insight, replica }, status) {
+      const secretHash = configuredTokenHash(access);
+      if (secretHash === undefined) return;
+      // Without a bootstrap token, the configured one may have been deleted on purpose.
+      if (replica.fsm.acl.identify(secretHash) !== undefined || !insight.bootstrapToken.exists()) return;
+      const { server, label } = memberNames(status);
+      const setting = `acl.initial_management_token${access.initialManagementTokenHash === "" ? "" : "_hash"}`;
+      yield {
+        level: "warning",
+        server,
+        title: `The bootstrap token in the configuration of server ${label} does not exist`,
+        text: `The cluster was bootstrapped with another token, which still has all permissions. To keep that token, correct ${setting} and restart the server. To revoke it, create another management token with it, and then delete it.`,
+        command: "konsul acl token list",
       };
     },
   },
