@@ -1,3 +1,5 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
@@ -86,4 +88,27 @@ test.each([
 ])("the chart rejects %j, and says why", (values, why) => {
   const { exitCode, stderr } = template(values);
   expect([exitCode, stderr.toString()]).toEqual([1, expect.stringContaining(why)]);
+});
+
+function cronJob() {
+  const { stdout } = template(["backup.enabled=true,backup.claim=c,backup.tokenSecret.name=t,backup.keep=2"]);
+  const manifests = parseAllDocuments(stdout.toString()).flatMap((document) => document.toJS() ?? []);
+  return manifests.find(({ kind }) => kind === "CronJob").spec;
+}
+
+test("a run of the CronJob replaces one that never ends", () => {
+  expect(cronJob().concurrencyPolicy).toBe("Replace");
+});
+
+test("the CronJob deletes only its own oldest files", () => {
+  const claim = mkdtempSync(join(tmpdir(), "konsul-claim-"));
+  const others = ["k-staging-20200101T000000Z", "k-staging-20200102T000000Z", "k-2-20200101T000000Z", "k-1", "k-old"];
+  for (const name of [...others, "k-20200101T000000Z", "k-20200102T000000Z"])
+    writeFileSync(join(claim, `${name}.konsul`), "");
+  const script = cronJob().jobTemplate.spec.template.spec.containers[0].args[0].replaceAll("/backup/", `${claim}/`);
+  const programs = 'konsul() { : > "$3"; }; date() { command date -d 2020-01-03Z "$@"; }';
+  const { exitCode } = Bun.spawnSync(["sh", "-c", `${programs}\n${script}`]);
+  const left = readdirSync(claim).map((file) => file.replace(".konsul", ""));
+  rmSync(claim, { recursive: true });
+  expect([exitCode, new Set(left)]).toEqual([0, new Set([...others, "k-20200102T000000Z", "k-20200103T000000Z"])]);
 });

@@ -275,16 +275,40 @@ test.each([
   expect(await runJob(pods, await running("+".repeat(pods.length), before), values)).toEqual(objection(why));
 });
 
+/** The CLI with a token. It notes each removal. A server's own leave needs its URL, and works only if it is ready. */
+const WITH_TOKEN = `konsul() {
+    case $* in
+      "cluster peers") members | sed 's|^\\(k-.\\)\\(.*\\):7000|\\1  a  b  c  d  https://\\1\\2:8888  e|' ;;
+      "leave --http-addr https://k-"?".k-peers.ns.svc:8888") [ "$(state "$3")" = + ] && echo left >&2 ;;
+      "cluster leave --node k-"?) echo removed >&2 ;;
+      health*) [ "$(state "$4")" = + ] ;;
+      *) return 1 ;;
+    esac
+  }`;
+
+test.each([
+  ["+++++", 0, /^k-4 is leaving\nleft\nk-3 is leaving\nleft\n$/],
+  ["++++?", 0, /^k-4 is leaving\nremoved\nk-3 is leaving\nleft\n$/],
+  ["++++x", 0, /^k-3 is leaving\nleft\n$/],
+  ["+?+++", 1, /^replicas cannot be lowered while k-1 is not ready[^]*running.\n$/],
+  ["++-+x", 1, /^replicas cannot be lowered while k-2 is not ready/],
+  ["+?+", 0, /^$/],
+])("servers %s with HTTPS: the job of scaleDown for 3 replicas exits with %d", async (pods, code, log) => {
+  const values = `${SCALE_DOWN},init.secret=files`;
+  const release = await running("+".repeat(pods.length), values);
+  expect(await runJob(pods, release, values, WITH_TOKEN)).toEqual([code, expect.stringMatching(log)]);
+});
+
 const objection = (why: string) => (why === "" ? [0, ""] : [1, expect.stringContaining(why)]);
 
 /** Runs the job of a revision with these values, which was rendered without `lookup`. */
-async function runJob(PODS: string, release, values: string) {
+async function runJob(PODS: string, release, values: string, programs = "") {
   const [{ args, env }] = (await render([], values, [])).find("Job").spec.template.spec.containers;
   const stored = ({ name, key }) => release.find(({ metadata }) => metadata.name === name).data[key];
   const variables = env
     .map(({ name, value, valueFrom }) => [name, valueFrom?.configMapKeyRef ? stored(valueFrom.configMapKeyRef) : value])
     .filter(([, value]) => value !== undefined);
-  const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", `${PROGRAMS}\n${args[0]}`], {
+  const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", `${PROGRAMS}\n${programs}\n${args[0]}`], {
     env: { PATH: process.env["PATH"], PODS, ...Object.fromEntries(variables) },
   });
   return [exitCode, stderr.toString()];
@@ -304,4 +328,17 @@ test("old pods keep their join token, whatever its key is now", async () => {
   const { find } = await render(release, "joinToken.key=other");
   expect(find("Secret").data).toEqual({ token: btoa("old"), other: btoa("old") });
   expect((await render(release, "joinToken.value=new\nold")).problems).toBe("");
+});
+
+test.each(["LoadBalancer", "NodePort"])("a Service of the type %s does not outlive its values", async (type) => {
+  const release = await running("+++", `service.type=${type},service.annotations.scheme=internal`);
+  for (const values of ["", "safetyChecks.enabled=false", "service.type=null,service.annotations.scheme=internal"]) {
+    const { problems } = await render(release, values);
+    expect(problems).toContain(`is a ${type} with the annotations {"scheme":"internal"}`);
+    expect(problems).toMatch(/set service\.type=.* service\.annotations/);
+  }
+  for (const given of ["ClusterIP", "LoadBalancer", "NodePort"]) {
+    const { manifests } = await render(release, `service.type=${given}`);
+    expect(manifests.flatMap(({ kind, spec }) => (kind === "Service" ? (spec.type ?? []) : []))).toEqual([given]);
+  }
 });

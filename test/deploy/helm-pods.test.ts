@@ -180,6 +180,46 @@ test("a server's settings are in its pod template, once each, and stay text", ()
   expect(shared(manifests)).toEqual(shared(render([])));
 });
 
+test("agents.extraEnvironment replaces any variable of a client agent in its place", () => {
+  const values = "tls.api.enabled=true,tls.api.secret=a,tls.api.requireClientCertificate=true,agents.apiTlsSecret=b";
+  const envOf = (...more: string[]) => podsOf(values, ...more).DaemonSet.spec.containers[0].env;
+  const replaced = [...envOf(), { name: "ADDED" }].map(({ name }) => ({ name, value: "x$(HOST_IP)" }));
+  expect(envOf(...replaced.map(({ name, value }) => `agents.extraEnvironment.${name}=${value}`))).toEqual(replaced);
+});
+
+test("no number of replicas lets autopilot remove a server, unless extraEnvironment does", () => {
+  const sizes = JSON.parse(readFileSync(join(CHART, "values.schema.json"), "utf8")).properties.replicas.enum;
+  const minimumOf = (value: string) =>
+    podsIn(render([value])).StatefulSet.spec.containers[0].env.find(({ name }) => name.endsWith("_MIN_QUORUM"))?.value;
+  const values = ["replicas=1", "init.secret=files", "extraEnvironment.KONSUL_AUTOPILOT_MIN_QUORUM=03"];
+  expect(values.map(minimumOf)).toEqual([String(Math.max(...sizes)), String(Math.max(...sizes)), "03"]);
+});
+
+test.each([
+  ["init.secret=files", undefined],
+  ["settingsConfigMap=mine", undefined],
+  ["acl.enabled=false,insecure=true", undefined],
+  ["extraEnvironment.KONSUL_DNS_PERMISSIONS=anonymous", "anonymous"],
+])("with %s, dns.enabled is accepted, and opens no catalog by itself", (value, expected) => {
+  const { env } = podsIn(render([value, "dns.enabled=true"])).StatefulSet.spec.containers[0];
+  expect(env.find(({ name }) => name === "KONSUL_DNS_PERMISSIONS")?.value).toBe(expected);
+});
+
+test("the notes ask for a token only with ACLs", () => {
+  // helm template prints no notes, so this copy of the chart renders them as an object.
+  const chart = join(parent, "with-notes");
+  cpSync(CHART, chart, { recursive: true });
+  const notes = 'apiVersion: v1\nkind: Notes\ntext: {{ include "konsul/templates/NOTES.txt" . | quote }}';
+  writeFileSync(join(chart, "templates", "notes.yaml"), notes);
+  const mentions = (values: string) => {
+    const { text } = render([`serviceMonitor.enabled=true,${values}`], chart).find(({ kind }) => kind === "Notes");
+    return [/WARNING.*serviceMonitor\.tokenSecret/.test(text), text.includes("konsul leave --token")];
+  };
+  expect(mentions("")).toEqual([true, true]);
+  expect(mentions("serviceMonitor.tokenSecret.name=metrics")).toEqual([false, true]);
+  expect(mentions("acl.enabled=false,insecure=true")).toEqual([false, false]);
+});
+
 test("labels and affinity add to the chart's own", () => {
   const labels = ["podLabels", "agents.podLabels", "jobs.podLabels"].flatMap((name) => [
     `${name}.team=a`,
@@ -192,7 +232,9 @@ test("labels and affinity add to the chart's own", () => {
 });
 
 test("only the DNS Service and the peers' include servers that are not ready", () => {
-  const services = render(["dns.enabled=true,etcd.enabled=true"]).filter(({ kind }) => kind === "Service");
+  const services = render(["init.secret=files,dns.enabled=true,etcd.enabled=true"]).filter(
+    ({ kind }) => kind === "Service",
+  );
   const all = services.map(({ metadata, spec }) => [metadata.name, spec.publishNotReadyAddresses === true]);
   expect(Object.fromEntries(all)).toEqual({
     k: false,
@@ -204,7 +246,9 @@ test("only the DNS Service and the peers' include servers that are not ready", (
 });
 
 test("only etcd's Service has both of the ports that the catalog sync needs, whatever service.type exposes", () => {
-  const manifests = render(["dns.enabled=true,etcd.enabled=true,service.type=LoadBalancer,service.port=443"]);
+  const manifests = render([
+    "init.secret=files,dns.enabled=true,etcd.enabled=true,service.type=LoadBalancer,service.port=443",
+  ]);
   const services = manifests.filter(({ kind }) => kind === "Service");
   const withGrpc = services.filter(({ spec }) => spec.ports.some(({ port }) => port === 2379));
   expect(withGrpc.map(({ metadata, spec }) => [metadata.name, spec.type, spec.ports])).toEqual([

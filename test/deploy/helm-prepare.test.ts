@@ -1,10 +1,11 @@
 // The servers' init container and probes. Their scripts run with stand-ins for DNS, the clock and the CLI.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
 import { STARTING, WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
+import { storePaths, writeMembershipRecord } from "../../src/storage/index.ts";
 import { helm } from "./helm.ts";
 
 const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
@@ -101,6 +102,29 @@ test("the waits for DNS and for other servers end, and a pod with data has neith
   expect(withoutDns.calls).toBe("sleep\ngetent\n".repeat(3));
   expect(prepare(chart).calls).toBe(`sleep\ngetent\n${"konsul\n".repeat(5)}`);
   expect(prepare(chart, { hasData: true, more: { NO_DNS: "1" } })).toMatchObject({ calls: "", warned: "" });
+});
+
+test.each(["raft", "elsewhere"])("a new pod moves %s aside once for each recorded removal", (name) => {
+  const chart = render("init.secret=files");
+  const dataDir = mkdtempSync(join(parent, "removed-"));
+  writeFileSync(join(parent, "server.yaml"), "ca_key: key");
+  chart.init.args[0] = chart.init.args[0].replaceAll("/etc/konsul/init", parent);
+  const more = { KONSUL_DATA_DIR: dataDir, ...(name !== "raft" && { KONSUL_RAFT_DATA_DIR: join(dataDir, name) }) };
+  /** Writes what a server leaves behind, and returns the files after the next pod's init container. */
+  const filesAfter = (log: string, incarnation: string, isRemoved: boolean) => {
+    mkdirSync(join(dataDir, name), { recursive: true });
+    writeFileSync(join(dataDir, name, log), "");
+    const identity = { clusterId: "c", nodeId: "k-2", epoch: { counter: 0 }, incarnation };
+    writeMembershipRecord(storePaths({ dataDir }), identity, isRemoved);
+    expect(prepare(chart, { more }).warned).toBe("");
+    return new Set(readdirSync(dataDir, { recursive: true }).filter((file) => /\.(?:db|json)$/.test(file)));
+  };
+  const expectFiles = (found, ...logs) => expect(found).toEqual(new Set(["member.json", ...logs]));
+  expectFiles(filesAfter("1.db", "a", false), `${name}/1.db`);
+  expectFiles(filesAfter("1.db", "a", true), `${name}.removed-a/1.db`);
+  // The pod is replaced before the server has recorded its admission.
+  expectFiles(filesAfter("2.db", "a", true), `${name}.removed-a/1.db`, `${name}/2.db`);
+  expectFiles(filesAfter("2.db", "b", true), `${name}.removed-b/2.db`);
 });
 
 test("the chart's settings override the user's ConfigMap, and exactly those are reported, without their values", () => {

@@ -10,7 +10,7 @@ const TOP = join(import.meta.dir, "..", "..");
 const CHART = join(TOP, "deploy", "helm", "konsul");
 
 const ALL_PORTS = [
-  "dns.enabled=true",
+  "dns.enabled=true,extraEnvironment.KONSUL_DNS_PERMISSIONS=all",
   "etcd.enabled=true",
   "checks.allow={10.0.0.0/8,fd00::/8}",
   "networkPolicy.enabled=true",
@@ -372,6 +372,7 @@ describe("the Helm chart", () => {
       ["agents.enabled=true", "agents.joinTokenSecret.name"],
       ["tls.api.requireClientCertificate=true", "enabled"],
       [AGENTS_WITH_CERTIFICATES.slice(0, -1).join(","), "agents.apiTlsSecret"],
+      ["dns.enabled=true", "KONSUL_DNS_PERMISSIONS"],
       ["checks.allow={everything}", "allow"],
       ["checks.allow={10.0.0.0/8},extraEnvironment.KONSUL_CHECKS_ALLOW=10.0.0.0/8", "conflicts with checks.allow"],
       ["etcd.enabled=true,extraEnvironment.KONSUL_ETCD_PORT=x", "conflicts with etcd.enabled"],

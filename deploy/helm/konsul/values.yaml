@@ -74,6 +74,7 @@ checks:
 
 dns:
   # Creates the Service NAME-dns, with the servers' DNS on port 53, UDP and TCP, and NAME-dns-ready, which has only the ready servers.
+  # With ACLs and without init.secret, also set KONSUL_DNS_PERMISSIONS to all or anonymous, in extraEnvironment or settingsConfigMap.
   enabled: false
   # A fixed address for NAME-dns, for a forward rule in CoreDNS. If empty, Kubernetes assigns one.
   clusterIP: ""
@@ -92,7 +93,7 @@ extraEnvironment: {}
 settingsConfigMap: ""
 
 service:
-  # Type of the HTTP API's Service: ClusterIP, LoadBalancer or NodePort. If empty, ClusterIP; an upgrade keeps the existing type.
+  # Type of the HTTP API's Service: ClusterIP, LoadBalancer or NodePort. If empty, ClusterIP, and an upgrade stops if the Service has another type.
   type: ""
   port: 8888
   annotations: {}
@@ -217,6 +218,7 @@ backup:
       kmsKeyId: ""
   # Creates a CronJob that saves an unencrypted backup file to a volume, and deletes the oldest ones. Continuous backup does not need it.
   enabled: false
+  # When the CronJob runs. Each run stops the previous one if that has not finished.
   schedule: "17 3 * * *"
   # PersistentVolumeClaim for the CronJob's files.
   claim: ""
@@ -230,7 +232,7 @@ serviceMonitor:
   # Labels of the ServiceMonitor and the PodMonitor. By default, kube-prometheus-stack selects only those whose label `release` is the name of its own release.
   labels: {}
   interval: 15s
-  # Secret with a `cluster:read` token. Required with acl.enabled.
+  # Secret with a `cluster:read` token. With acl.enabled, Prometheus needs it unless the anonymous token has that permission.
   tokenSecret: { name: "", key: token }
 # With agents.enabled, also scrapes the client agents, with the settings of serviceMonitor. Every node then receives its token, in clear text
 # unless agents.apiTlsSecret is set.

@@ -136,3 +136,18 @@ joinToken.value: a restarted server could not reach the others. To rotate the to
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{/*
+Refuses to guess the type of an exposed Service. ClusterIP would cut its clients off, and the old type without the old annotations can
+make a private load balancer public. An explicit type is the override, so safetyChecks does not apply.
+*/}}
+{{- define "konsul.checkServiceType" -}}
+{{- if not .Values.service.type -}}
+{{- $service := lookup "v1" "Service" .Release.Namespace (include "konsul.name" .) -}}
+{{- $type := dig "spec" "type" "ClusterIP" $service -}}
+{{- if ne $type "ClusterIP" -}}
+{{- $annotations := omit (dig "metadata" "annotations" dict $service) "meta.helm.sh/release-name" "meta.helm.sh/release-namespace" -}}
+{{- fail (printf "service.type: is empty, but the Service %s is a %s with the annotations %s. Nothing was changed. To keep it, set service.type=%s, and put its annotations into service.annotations: without them, a private load balancer can become public. To stop exposing it, set service.type=ClusterIP" $service.metadata.name $type (toJson $annotations) $type) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

@@ -193,14 +193,6 @@ httpGet: { path: "/health/live?raft_or_waiting", port: http, scheme: {{ ternary 
 {{- end -}}
 {{- end -}}
 
-{{/* An upgrade keeps the existing Service type unless service.type is set. */}}
-{{- define "konsul.serviceType" -}}
-{{- $existing := lookup "v1" "Service" .Release.Namespace (include "konsul.name" .) -}}
-{{- $current := "ClusterIP" -}}
-{{- if $existing -}}{{- $current = $existing.spec.type -}}{{- end -}}
-{{- .Values.service.type | default $current -}}
-{{- end -}}
-
 {{- define "konsul.mounts" -}}
 - name: data
   mountPath: /data

@@ -21,7 +21,7 @@ for file in "${KONSUL_RAFT_TLS_CA_FILE:-}" "${KONSUL_RAFT_TLS_CERT_FILE:-}" "${K
 done
 
 # Nothing below may keep the server from starting.
-set +eu
+set +efu
 # A killed command leaves its copy of a backup behind.
 mkdir -p -m 700 /data/tmp && find /data/tmp -maxdepth 1 -name 'konsul-input-*' -delete
 {{- with .Values.settingsConfigMap }}
@@ -29,8 +29,26 @@ mkdir -p -m 700 /data/tmp && find /data/tmp -maxdepth 1 -name 'konsul-input-*' -
 [ -z "${GIVEN_{{ $name }}+set}" ] || warn "{{ $name }} in the ConfigMap {{ $.Values.settingsConfigMap }} {{ $problem }}"
 {{- end }}
 {{- end }}
+{{ include "konsul.returnScript" . }}
 {{ include "konsul.formingScript" . }}
 exit 0
+{{- end -}}
+
+{{/*
+Shell code that lets a removed server join again, as after a scale-up over the claim of a scale-down. Only a new pod runs it, so a server
+that has just left stays out when its container restarts. member.json stays, because it keeps the server from forming a second cluster.
+It records the removal until the server is admitted, so the copy's name tells whether this removal has been handled.
+*/}}
+{{- define "konsul.returnScript" -}}
+raft=${KONSUL_RAFT_DATA_DIR:-$KONSUL_DATA_DIR/raft}
+removed=$(sed -n 's/.*"removed":"\([^"]*\)".*/\1/p' "$KONSUL_DATA_DIR/member.json" 2> /dev/null)
+if [ -n "$removed" ] && [ -d "$raft" ]; then
+  copy=${raft%/}.removed-$removed
+  # The copy replaces that of an earlier removal.
+  [ -d "$copy" ] || { rm -rf "${raft%/}".removed-* && mv "$raft" "$copy"; } || exit 0
+  echo "$KONSUL_RAFT_NODE_ID was removed from its cluster, and will join it again. Its old log is in $copy, which it no longer needs once it votes"
+  exit 0
+fi
 {{- end -}}
 
 {{/*

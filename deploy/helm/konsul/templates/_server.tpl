@@ -39,7 +39,8 @@ spec:
   tolerations: {{- toYaml . | nindent 4 }}
   {{- end }}
   initContainers:
-    # Reports a missing volume, secret or certificate before the agent starts, and which cluster a new pod will form or join.
+    # Reports a missing volume, secret or certificate before the agent starts, and which cluster a new pod will form or join. It also
+    # lets a removed server join again.
     - name: prepare
       image: {{ include "konsul.image" . }}
       imagePullPolicy: {{ .Values.image.pullPolicy }}

@@ -18,10 +18,6 @@
 {{- define "konsul.formingSettings" -}}
 KONSUL_RAFT_BOOTSTRAP_EXPECT: {{ .Values.replicas | quote }}
 KONSUL_RAFT_JOIN_ADDRESSES: {{ include "konsul.joinAddresses" . }}
-{{- if not (or (.Values.init).secret (hasKey .Values.extraEnvironment "KONSUL_AUTOPILOT_MIN_QUORUM")) }}
-# A pod that is down for long, as in a halted rollout, stays a member. server.yaml of konsul init has this setting too.
-KONSUL_AUTOPILOT_MIN_QUORUM: {{ .Values.replicas | quote }}
-{{- end }}
 {{- end -}}
 
 {{/* A mapping as a container's env. Kubernetes would expand a single $. */}}
@@ -42,6 +38,8 @@ KONSUL_INSECURE: {{ .Values.insecure | quote }}
 KONSUL_ACL_ENABLED: {{ .Values.acl.enabled | quote }}
 KONSUL_FOLLOWER_WRITES: {{ .Values.followerWrites }}
 KONSUL_RAFT_BIND_ADDR: 0.0.0.0:7000
+# The most replicas, so that autopilot removes no server as dead: a pod returns under its name, however long it was down.
+KONSUL_AUTOPILOT_MIN_QUORUM: "7"
 {{- $hasTmp := false }}
 {{- range .Values.extraVolumeMounts }}{{ if eq (clean (toString .mountPath)) "/tmp" }}{{ $hasTmp = true }}{{ end }}{{ end }}
 {{- if not $hasTmp }}
@@ -97,6 +95,10 @@ KONSUL_ETCD_PORT: "2379"
 {{- end }}
 {{- if and (.Values.dns).enabled (hasKey .Values.extraEnvironment "KONSUL_DNS_PORT") }}
 {{- fail "extraEnvironment.KONSUL_DNS_PORT: conflicts with dns.enabled, whose Service expects port 8600" }}
+{{- end }}
+{{- $mayHavePermissions := or (.Values.init).secret .Values.settingsConfigMap (hasKey .Values.extraEnvironment "KONSUL_DNS_PERMISSIONS") }}
+{{- if and (.Values.dns).enabled .Values.acl.enabled (not $mayHavePermissions) }}
+{{- fail "dns.enabled: DNS queries carry no token, so with ACLs set extraEnvironment.KONSUL_DNS_PERMISSIONS. With all, whoever reaches DNS can resolve every service. With anonymous, DNS resolves only what the anonymous token can read, which is nothing by default" }}
 {{- end }}
 {{- range $name, $value := include "konsul.backupEnvironment" . | fromYaml }}
 {{- if hasKey $.Values.extraEnvironment $name }}

@@ -1,6 +1,5 @@
 {{- if (.Values.agents).enabled }}
 {{- $agents := .Values.agents }}
-{{- $extra := $agents.extraEnvironment | default dict }}
 {{- $isInit := (.Values.init).secret }}
 {{- $isHttps := not (empty $agents.apiTlsSecret) }}
 {{- if and .Values.tls.api.requireClientCertificate (not $isHttps) }}
@@ -75,76 +74,7 @@ spec:
           image: {{ include "konsul.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [agent, --client{{ if $isInit }}, --config, /etc/konsul/init/client.yaml{{ end }}]
-          env:
-            - name: HOST_IP
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.hostIP
-            - name: KONSUL_HTTP_ADVERTISE_ADDR
-              value: $(HOST_IP)
-            - name: KONSUL_RAFT_NODE_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: spec.nodeName
-            - name: KONSUL_HOST
-              value: 0.0.0.0
-            - name: KONSUL_PORT
-              value: "8888"
-            - name: KONSUL_DNS_PORT
-              value: "8600"
-            {{- /* /proc is not writable, so the agent derives its key from the node's boot ID and its join token. */}}
-            - name: KONSUL_DATA_DIR
-              value: {{ if $directory }}/data{{ else }}/proc/konsul{{ end }}
-            - name: KONSUL_INSECURE
-              value: {{ .Values.insecure | quote }}
-            {{- /* Overridden while ACLs are enabled on the servers: until they have them, an agent with ACLs serves nothing. */}}
-            - name: KONSUL_ACL_ENABLED
-              value: {{ dig "KONSUL_ACL_ENABLED" .Values.acl.enabled $extra | quote }}
-            - name: KONSUL_DNS_HOST
-              value: {{ dig "KONSUL_DNS_HOST" "0.0.0.0" $extra | quote }}
-            - name: KONSUL_RAFT_JOIN_ADDRESSES
-              valueFrom:
-                configMapKeyRef: { name: {{ include "konsul.name" . }}-forming, key: KONSUL_RAFT_JOIN_ADDRESSES }
-            {{- if $isInit }}
-            {{- /* client.yaml has an audit log, which would fill the node's disk. */}}
-            {{- if not (hasKey $extra "KONSUL_AUDIT_ENABLED") }}
-            - { name: KONSUL_AUDIT_ENABLED, value: "false" }
-            {{- end }}
-            {{- else }}
-            - name: KONSUL_RAFT_JOIN_TOKEN_FILE
-              value: /etc/konsul/agents/{{ $agents.joinTokenSecret.key }}
-            {{- end }}
-            {{- if .Values.tls.peers.enabled }}
-            - name: KONSUL_RAFT_TLS_ENABLED
-              value: "true"
-            - name: KONSUL_RAFT_TLS_CA_FILE
-              value: /etc/konsul/peers/ca.crt
-            - name: KONSUL_RAFT_TLS_CERT_FILE
-              value: /etc/konsul/peers/tls.crt
-            - name: KONSUL_RAFT_TLS_KEY_FILE
-              value: /etc/konsul/peers/tls.key
-            {{- end }}
-            {{- if $isHttps }}
-            - { name: KONSUL_TLS_ENABLED, value: "true" }
-            - { name: KONSUL_TLS_CERT_FILE, value: /etc/konsul/api/tls.crt }
-            - { name: KONSUL_TLS_KEY_FILE, value: /etc/konsul/api/tls.key }
-            # For the CLI in this container.
-            - { name: KONSUL_HTTP_ADDR, value: "https://127.0.0.1:8888" }
-            - { name: KONSUL_CA_CERT, value: /etc/konsul/api/ca.crt }
-            {{- end }}
-            {{- if .Values.tls.api.requireClientCertificate }}
-            - { name: KONSUL_TLS_CLIENT_AUTH, value: require }
-            - { name: KONSUL_TLS_CA_FILE, value: /etc/konsul/api/ca.crt }
-            - { name: KONSUL_CLIENT_CERT, value: /etc/konsul/api/tls.crt }
-            - { name: KONSUL_CLIENT_KEY, value: /etc/konsul/api/tls.key }
-            {{- end }}
-            {{- if and (.Values.checks).allow (not (hasKey $extra "KONSUL_CHECKS_ALLOW")) }}
-            - { name: KONSUL_CHECKS_ALLOW, value: {{ join "," .Values.checks.allow | quote }} }
-            {{- end }}
-            {{- range $name, $value := omit $extra "KONSUL_ACL_ENABLED" "KONSUL_DNS_HOST" }}
-            - name: {{ $name }}
-              value: {{ $value | quote }}
-            {{- end }}
+          env: {{- include "konsul.agentEnv" . | nindent 12 }}
           ports:
             - name: http
               containerPort: 8888

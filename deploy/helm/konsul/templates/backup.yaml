@@ -7,7 +7,8 @@ metadata:
   labels: {{- include "konsul.labels" . | nindent 4 }}
 spec:
   schedule: {{ .Values.backup.schedule | quote }}
-  concurrencyPolicy: Forbid
+  # A job whose pod cannot start never ends, and must not hold up the later runs.
+  concurrencyPolicy: Replace
   jobTemplate:
     spec:
       backoffLimit: 3
@@ -21,8 +22,8 @@ spec:
                 - |
                   set -eu
                   konsul snapshot save "/backup/{{ $name }}-$(date -u +%Y%m%dT%H%M%SZ).konsul"
-                  # The names sort by time.
-                  ls /backup/{{ $name }}-*.konsul | head -n -{{ .Values.backup.keep }} | xargs -r rm --
+                  # The names sort by time. Other files on the claim may begin with the same name.
+                  ls /backup/{{ $name }}-{{ repeat 8 "[0-9]" }}T{{ repeat 6 "[0-9]" }}Z.konsul | head -n -{{ .Values.backup.keep }} | xargs -r rm --
               env:
                 - name: KONSUL_HTTP_ADDR
                   value: {{ include "konsul.apiAddresses" . }}

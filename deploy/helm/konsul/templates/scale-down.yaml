@@ -19,16 +19,21 @@ containers:
         {{- if $hasJobChecks }}
         {{- include "konsul.jobChecks" . | nindent 8 }}
         {{- end }}
+        require_ready() {
+          for staying in $(seq 0 {{ sub .Values.replicas 1 }}); do
+            ready "$staying" > /dev/null || fail "replicas cannot be lowered while {{ $name }}-$staying is not ready"
+          done
+        }
         surplus=$(seq 6 -1 {{ .Values.replicas }})
         {{- if .Values.scaleDown.enabled }}
         if members=$(konsul cluster peers); then
+          leaving=$(for at in $surplus; do if echo "$members" | grep -q "^{{ $name }}-$at "; then echo "$at"; fi; done)
+          [ -z "$leaving" ] || require_ready
           # One at a time, the highest number first. A leader transfers leadership before it leaves.
-          for at in $surplus; do
-            http=$(echo "$members" | while read -r id _ _ _ _ http _; do [ "$id" != {{ $name }}-$at ] || echo "$http"; done)
-            [ -n "$http" ] || continue
+          for at in $leaving; do
             echo "{{ $name }}-$at is leaving" >&2
             # An unreachable server is removed through the others.
-            konsul leave --http-addr "{{ include "konsul.scheme" . }}://$http" || konsul cluster leave --node {{ $name }}-$at
+            konsul leave --http-addr "{{ include "konsul.scheme" . }}://$(host "$at"):8888" || konsul cluster leave --node {{ $name }}-$at
           done
           exit
         fi
@@ -53,10 +58,7 @@ containers:
           is_lower=true
           has_left "$at" || fail "{{ $name }}-$at must leave the cluster first: run konsul leave in its pod, or set scaleDown.enabled if it is down"
         done
-        $is_lower || exit 0
-        for at in $(seq 0 {{ sub .Values.replicas 1 }}); do
-          ready "$at" > /dev/null || fail "replicas cannot be lowered while {{ $name }}-$at is not ready"
-        done
+        if $is_lower; then require_ready; fi
     env:
       # The hook runs before the ConfigMap changes, so it has the running release's number.
       - name: REPLICAS

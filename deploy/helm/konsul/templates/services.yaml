@@ -1,3 +1,4 @@
+{{- include "konsul.checkServiceType" . -}}
 # Servers must resolve each other before they are ready, because none is ready until the cluster has formed.
 apiVersion: v1
 kind: Service
@@ -27,7 +28,7 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ include "konsul.serviceType" . }}
+  type: {{ .Values.service.type | default "ClusterIP" }}
   selector: {{- include "konsul.selector" . | nindent 4 }}
   ports:
     - name: http
