@@ -6,7 +6,7 @@ import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { adminOf } from "../containers.ts";
 import { RELEASES } from "../released-build.ts";
-import { IMAGE, KUBECONFIG, PREVIOUS_IMAGE, TOP } from "./namespace.ts";
+import { IMAGE, KUBECONFIG, PREVIOUS_IMAGE, RELEASED_IMAGE, TOP } from "./namespace.ts";
 import { Release, RESTRICTED_POD, ROLLED_OUT, SLOWLY, SMALL, TIMEOUTS, UPGRADE } from "./release.ts";
 
 const IS_RUN = requires(["a run by scripts/test-kubernetes", KUBECONFIG !== undefined]);
@@ -80,6 +80,30 @@ scenario("upgrade: a release of 1.0.0 keeps its volumes and services, also in a 
   await release.expectService("db");
   await release.expectNoLostWrite();
   expect(await release.sh(volumes)).toBe(before);
+});
+
+/** Upgrades from the chart of the last release, and rolls back. */
+async function upgradeAndRollBack(release: Release, install: (image: object) => Promise<void>): Promise<void> {
+  await release.sh(`mkdir old; git -C '${TOP}' archive ${RELEASES.at(-1).commit} deploy/helm | tar -x -C old`);
+  await install({ ...RELEASED_IMAGE, name: undefined });
+  await release.sh(`${UPGRADE} --set image.repository=${IMAGE.repository},image.tag=${IMAGE.tag}; ${ROLLED_OUT}`);
+  expect(await release.konsul("cluster autopilot get")).toMatch(/min_quorum +7/);
+  await release.expectNoFailedWrite();
+  await release.sh(`helm rollback konsul 1; ${ROLLED_OUT}; helm test konsul`);
+  await release.expectNoFailedWrite();
+}
+
+scenario("released-plain: the last release's chart with its defaults is upgraded and rolled back", async (release) => {
+  await upgradeAndRollBack(release, async (image) => release.installPlain({ image }, "old/deploy/helm/konsul"));
+});
+
+scenario("released-init: the last release's chart with init.secret is upgraded and rolled back", async (release) => {
+  const script = release.block("reference/kubernetes.md", "install").replace("deploy/helm", "old/deploy/helm");
+  await upgradeAndRollBack(release, async (image) => {
+    await release.install({ image }, script);
+    await release.register();
+  });
+  await release.expectRegistered();
 });
 
 scenario("rotation: services and writes survive new credentials", async (release) => {
@@ -252,6 +276,120 @@ scenario("scale: from 3 to 5 to 3 servers, by an upgrade and by a rollback, with
   expect(await release.podIds()).toEqual(before);
   await release.expectNoLostWrite();
   await release.expectRegistered();
+});
+
+const SOON_DEAD = {
+  readinessDelaySeconds: 0,
+  extraEnvironment: { ...SMALL.extraEnvironment, KONSUL_AUTOPILOT_DEAD_SERVER_AFTER: "15s" },
+};
+
+/** Keeps a server away for much longer than `SOON_DEAD` allows. It must stay a member, and return with its data. */
+async function maintain(release: Release, pod: string, voters: number): Promise<void> {
+  const resume = await stopServers(release, pod);
+  await Bun.sleep(50_000);
+  expect(await release.konsul("cluster peers")).toContain(pod);
+  await resume();
+  await release.sh(ROLLED_OUT);
+  await release.konsul(`cluster wait --voters ${voters}`);
+  expect(await release.sh(`kubectl logs ${pod} -c prepare`)).toContain("continues with it");
+}
+
+scenario("return: after a scale-up, a server returns from maintenance, and over a kept claim", async (release) => {
+  await release.installPlain({ ...SOON_DEAD, replicas: 1 });
+  await release.sh(`kubectl create secret generic konsul-admin --from-literal=token="$KONSUL_TOKEN"
+    ${UPGRADE} --set replicas=3,scaleDown.enabled=true,scaleDown.tokenSecret.name=konsul-admin; ${ROLLED_OUT}`);
+  await release.konsul("cluster wait --voters 3");
+  await maintain(release, "konsul-2", 3);
+
+  await release.sh(`${UPGRADE} --set replicas=1; kubectl wait --for=delete pod/konsul-{1,2} --timeout=5m`);
+  await release.konsul("cluster wait --voters 1");
+  await release.sh(`helm rollback konsul 2; ${ROLLED_OUT}`);
+  await release.konsul("cluster wait --voters 3");
+  expect(await release.sh("kubectl logs konsul-1 -c prepare")).toContain("will join it again");
+
+  // A restart of its container does not bring back a server that has left. A new pod does.
+  await release.konsul("leave", "konsul-2");
+  await untilCrashed(release, "konsul-2");
+  const health = async () => (await release.attempt("kubectl exec konsul-2 -c konsul -- konsul health --ready")).out;
+  await until("it stays out", health, { ...SLOWLY, is: (out) => out.includes("was removed from the cluster") });
+  await release.sh(`kubectl delete pod konsul-2; ${ROLLED_OUT}`);
+  await release.konsul("cluster wait --voters 3");
+  expect(await release.sh("kubectl exec konsul-2 -c konsul -- ls /data/konsul | grep -c raft.removed-")).toBe("1");
+  const status = async () => JSON.parse(await release.konsul("cluster status --json")).state;
+  await until("the cluster is healthy", status, { ...SLOWLY, equals: "healthy" });
+  await release.expectNoLostWrite();
+});
+
+scenario(
+  "job: with HTTPS, surplus servers leave by themselves, and only while the others are ready",
+  async (release) => {
+    await release.install({ ...WITHOUT_AGENTS, ...SOON_DEAD });
+    await release.sh(release.block("reference/kubernetes.md", "scale-up"));
+    await maintain(release, "konsul-4", 5);
+    // As Argo CD runs it, but without retries.
+    const runJob = async () => {
+      await release.sh(`kubectl delete jobs --all --cascade=foreground; helm get values konsul -o json > present.json
+      helm template konsul deploy/helm/konsul -f present.json --set replicas=3 -s templates/scale-down.yaml |
+        sed 's/backoffLimit: .*/backoffLimit: 0/' | kubectl create -f -`);
+      const job = async () => (await release.get("jobs")).items[0];
+      const { metadata, status } = await until("the job ends", job, {
+        ...SLOWLY,
+        is: (one) => one.status.succeeded > 0 || one.status.failed > 0,
+      });
+      return [status.succeeded > 0, await release.sh(`kubectl logs job/${metadata.name}`)];
+    };
+    // Without its claim, the pod stays away, while the job can still run.
+    await release.sh(`kubectl create quota no-claims --hard=persistentvolumeclaims=4
+    kubectl wait quota/no-claims --for=jsonpath='{.status.hard.persistentvolumeclaims}'=4
+    kubectl delete pvc data-konsul-1 --wait=false; kubectl delete pod konsul-1`);
+    expect(await runJob()).toEqual([false, expect.stringContaining("while konsul-1 is not ready")]);
+    expect((await release.konsul("cluster peers")).match(/^konsul-\d/gm)).toHaveLength(5);
+
+    await release.sh(
+      `kubectl delete quota no-claims; kubectl annotate statefulset konsul --overwrite at=1; ${ROLLED_OUT}`,
+    );
+    await release.konsul("cluster wait --voters 5");
+    // The job would take the cached address of the new pod for an outage.
+    await Bun.sleep(30_000);
+    expect(await runJob()).toEqual([true, expect.not.stringContaining("Cannot reach")]);
+    await release.konsul("cluster wait --voters 3");
+    await release.expectNoLostWrite();
+  },
+);
+
+scenario("values: a removed, mistyped or replaced value is refused, corrected or reported", async (release) => {
+  const service = { type: "LoadBalancer", annotations: { "example.com/type": "Internal" } };
+  await release.sh("kubectl create secret generic konsul-agents --from-literal=token=only-for-client-agents");
+  const agents = { ...release.agents, joinTokenSecret: { name: "konsul-agents" } };
+  await release.installPlain({ replicas: 1, readinessDelaySeconds: 0, service, agents });
+  expect(await release.refusal(`${UPGRADE} --set service.type=,service.annotations=null`)).toContain(
+    'LoadBalancer with the annotations {"example.com/type":"Internal"}',
+  );
+  await release.sh(`${UPGRADE} --set service.type=ClusterIP,agents.extraEnvironment.KONSUL_HOST=0.0.0.0`);
+  await release.sh(`${UPGRADE} --set service.type=`);
+  expect((await release.get("service konsul")).spec.type).toBe("ClusterIP");
+
+  const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  await release.create({ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "backup" }, spec: claim });
+  await release.sh(`kubectl create secret generic konsul-admin --from-literal=token="$KONSUL_TOKEN"
+    ${UPGRADE} --set backup.enabled=true,backup.claim=mistyped,backup.tokenSecret.name=konsul-admin --set 'backup.schedule=* * * * *'`);
+  const backups = async () => (await release.get("cronjob konsul-backup")).status;
+  await until("a backup hangs", backups, { ...SLOWLY, is: ({ active }) => active !== undefined });
+  await release.sh(`${UPGRADE} --set backup.claim=backup`);
+  await until("a backup succeeds", backups, { ...SLOWLY, is: (status) => "lastSuccessfulTime" in status });
+
+  const uninstall = async (name: string) => release.sh(`helm uninstall ${name} --cascade=foreground --wait`);
+  await uninstall("konsul");
+  await release.sh(`helm install other deploy/helm/konsul -f values.yaml --set agents.enabled=false,service.type=ClusterIP \
+    --set fullnameOverride=konsul --take-ownership; ${ROLLED_OUT}`);
+  await release.expectNoLostWrite();
+
+  await uninstall("other");
+  await release.sh(`kubectl create secret generic first --from-literal=token=${crypto.randomUUID()}
+    helm install konsul deploy/helm/konsul -f values.yaml --set agents.enabled=false,service.type=ClusterIP \
+      --set acl.initialTokenSecret.name=first --take-ownership; ${ROLLED_OUT}`);
+  const status = async () => release.konsul("cluster status");
+  await until("the status reports it", status, { ...SLOWLY, is: (out) => out.includes("with another token") });
 });
 
 scenario("volumes: the loss of one and of all, and a reinstall over them", async (release) => {

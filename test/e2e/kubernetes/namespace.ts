@@ -14,6 +14,7 @@ function toImage(name = "") {
 }
 export const IMAGE = toImage(process.env["CHART_TEST_IMAGE"]);
 export const PREVIOUS_IMAGE = toImage(process.env["CHART_TEST_PREVIOUS_IMAGE"]);
+export const RELEASED_IMAGE = toImage(process.env["CHART_TEST_RELEASED_IMAGE"]);
 
 const COMMAND_SECONDS_MAX = "600";
 

@@ -52,6 +52,14 @@ export class Release extends Namespace {
     await this.startApplication("https");
   }
 
+  /** Installs with the chart's defaults, which have ACLs and no TLS. */
+  async installPlain(values: object = {}, chart = "deploy/helm/konsul"): Promise<void> {
+    this.write("values.yaml", { image: { ...IMAGE, name: undefined }, ...SMALL, ...values });
+    await this.sh(`helm install konsul ${chart} -f values.yaml; ${ROLLED_OUT}`);
+    this.variables["KONSUL_TOKEN"] = await this.sh("kubectl exec konsul-0 -c konsul -- konsul acl bootstrap");
+    await this.startApplication("http");
+  }
+
   /** Enforces the Pod Security level restricted, and a quota that requires every request and limit. */
   async restrict(): Promise<void> {
     await this.sh(`kubectl label namespace ${this.name} pod-security.kubernetes.io/enforce=restricted
