@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import { initialTokenHashOf } from "../../../src/app/index.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
 import { until } from "../../until.ts";
-import { openAgent, startAgent, startCluster, stopAgents, temporaryFolder, untilCaughtUp } from "../agent.ts";
+import { openAgent, startAgent, startCluster, stopAgents, temporaryFolder } from "../agent.ts";
 
 afterEach(stopAgents);
 
@@ -32,7 +32,7 @@ async function restore(agent, token) {
 
 test("the leader reports a follower's unused token, until the bootstrap token is deleted", async () => {
   const { leader, token, peers } = await startCluster({ "acl.enabled": true }, 1);
-  const follower = await openAgent({
+  await openAgent({
     "raft.node_id": "late",
     "raft.bind_addr": `127.0.0.1:${freePorts(1)[0]}`,
     "raft.join_tokens": ["secret"],
@@ -50,7 +50,6 @@ test("the leader reports a follower's unused token, until the bootstrap token is
     text: expect.stringContaining("correct acl.initial_management_token_hash"),
   });
   const other = await revoke(leader, token, "first token");
-  await untilCaughtUp(follower);
   await until("the item is gone", async () => reported(leader, other), { equals: [] });
 });
 
