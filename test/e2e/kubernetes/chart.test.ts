@@ -480,11 +480,11 @@ scenario("login: the pod of the manual logs in with its service account", async 
   release.write("method.json", { jwt_validation_pub_keys: [pem], bound_issuer: issuer, bound_audiences: ["konsul"] });
   await release.sh(`kubectl exec -i konsul-0 -c konsul -- konsul acl auth-method set kubernetes --type jwt --config - --token "$KONSUL_TOKEN" < method.json
     kubectl create serviceaccount web
-    ${release.block("reference/workloads.md", "kubernetes-ca")}`);
+    ${release.block("reference/login.md", "kubernetes-ca")}`);
   const binding = "--bind-type templated-policy --bind-name konsul/key-prefix --bind-variable apps/shop/web";
   await release.konsul(`acl binding-rule create --method kubernetes ${binding}`);
-  const pod = Bun.YAML.parse(release.block("reference/workloads.md", "pod.yaml"));
-  const command = ["sh", "-ec", release.block("reference/workloads.md", "kubernetes-job")];
+  const pod = Bun.YAML.parse(release.block("reference/login.md", "pod.yaml"));
+  const command = ["sh", "-ec", release.block("reference/login.md", "kubernetes-job")];
   Object.assign(pod.spec, { restartPolicy: "Never", securityContext: RESTRICTED_POD });
   Object.assign(pod.spec.containers[0], { image: IMAGE.name, command });
   pod.spec.containers[0].env.push({ name: "HOME", value: "/tmp" });
