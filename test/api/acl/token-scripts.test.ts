@@ -64,7 +64,6 @@ test.each<[object, object, string?]>([
   [{ ID: "kept-secret-of-a-bootstrap", SecretID: "kept-secret-of-a-bootstrap" }, {}],
   [{ AccessorID: "-app" }, { AccessorID: "-app" }],
   [node({}), node({ Datacenter: "dc1" })],
-  [node({ Datacenters: ["dc2"] }), node({ Datacenter: "dc2" })],
   [node({ NodeName: "_n:1", Datacenter: "eu.west" }), node({ NodeName: "_n:1", Datacenter: "eu.west" })],
 ])("%j creates a token, and updates and clones it", async (body, shown, warning = undefined) => {
   const token = await ask("PUT /v1/acl/token", body);
@@ -120,4 +119,13 @@ test("a clone and an update take the restrictions that they can have, and lift n
   const second = await ask(`PUT /v1/acl/token/${clone.AccessorID}/clone`, wide);
   expect([clone, second, second.Policies]).toMatchObject([narrow, narrow, undefined]);
   for (const Local of [true, false]) expect((await ask(`PUT ${path}`, { Local })).Local).toBe(true);
+});
+
+test.each([
+  { NodeIdentities: [{ NodeName: "n", Datacenters: ["dc2"] }] },
+  { ServiceIdentities: [{ ServiceName: "web", Datacenter: "dc2" }] },
+  { TemplatedPolicies: [{ TemplateName: "builtin/dns", Datacenter: "dc2" }] },
+])("%j is rejected, as it would otherwise lose its restriction", async (body) => {
+  const { status, text } = await agent.call("PUT /v1/acl/token", body, { "x-consul-token": ROOT });
+  expect([status, text]).toEqual([400, expect.stringContaining('unknown field "Datacenter')]);
 });
