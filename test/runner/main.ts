@@ -178,7 +178,7 @@ function environmentOf({ variables }: Options): Environment {
   const env = {
     ...process.env,
     PATH: `${join(root, "node_modules", ".bin")}:${process.env["PATH"] ?? ""}`,
-    KONSUL_BIN: join(root, "dist", "konsul"),
+    KONSUL_BIN: resolve(process.env["KONSUL_BIN"] ?? join(root, "dist", "konsul")),
     // Linter and type checker are Go programs. They collect garbage only for want of memory, which saves a quarter of
     // their time.
     GOGC: "off",

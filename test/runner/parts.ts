@@ -132,6 +132,7 @@ const SYSTEM = [
   "test/storage/exclusive.test.ts",
   "test/storage/file-systems.test.ts",
   "test/storage/full-disk.test.ts",
+  "test/storage/history-journal.test.ts",
 ];
 /** Too slow for the standard level, or they download a program. */
 const SLOW_INTEGRATION = [
