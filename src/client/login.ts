@@ -149,8 +149,12 @@ export function checkLogin(login: LoginOptions): LoginOptions {
 function toLoginError(method: string, cause: Error): LoginError {
   if (!(cause instanceof KonsulError)) return new LoginError("unreachable", method, cause);
   const { code, details } = cause;
-  if (isTransient(cause) || details.reason === "method-changed") return new LoginError("unreachable", method, cause);
-  return new LoginError(code === "invalid_response" || code === "closed" ? code : "unauthenticated", method, cause);
+  const lasting = code === "invalid_response" || code === "closed" ? code : "unauthenticated";
+  return new LoginError(
+    isTransient(cause) || details.reason === "method-changed" ? "unreachable" : lasting,
+    method,
+    cause,
+  );
 }
 
 /** Waits for work that does not reject, but no longer than the signal and the limit allow. */

@@ -87,7 +87,8 @@ export async function lead(context: Context, key: string, options: LeadOptions, 
         return work(lock);
       };
       try {
-        return void (await context.track(runLocked(context, { ...request, signal }, duringTerm)));
+        await context.track(runLocked(context, { ...request, signal }, duringTerm));
+        return;
       } catch (error) {
         if (signal.aborted) return;
         // The work may hold other locks, whose loss is its own failure.

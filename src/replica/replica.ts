@@ -56,7 +56,9 @@ export class Replica {
       onEntry: (_, result) => {
         if (isFsmResult(result) && result.kind === "restore-staged") this.#stagedAt = options.clock.now();
       },
-      onObservation: ({ kind }) => void (kind === "role" && this.#reads.endIfRefused()),
+      onObservation: ({ kind }) => {
+        if (kind === "role") this.#reads.endIfRefused();
+      },
     });
     const notify = (): void => this.changes.notify();
     options.node.observe({ onApplied: notify, onObservation: notify });

@@ -152,7 +152,9 @@ export class Link {
       const waitMs = this.#standby?.isReady === true ? SUSPECT_MS : SUSPECT_ALONE_MS;
       const pingedAt = clock.now();
       // The pong that the server owes by then may be that of a later ping.
-      timer = clock.at(pingedAt + waitMs, () => void (server.heardAt < pingedAt && this.#leaveIfSilent(server)));
+      timer = clock.at(pingedAt + waitMs, () => {
+        if (server.heardAt < pingedAt) this.#leaveIfSilent(server);
+      });
     });
     return () => timer.cancel();
   }

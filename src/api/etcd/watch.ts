@@ -63,7 +63,9 @@ export class WatchStream {
   #isStopped = false;
   readonly #listener: WatcherListener = {
     // All changes of an entry arrive before the flush, so that the client gets them together.
-    onPending: (watcher) => void (this.#pending.push(watcher) === 1 && this.#afterEntry(() => this.#flush())),
+    onPending: (watcher) => {
+      if (this.#pending.push(watcher) === 1) this.#afterEntry(() => this.#flush());
+    },
     onReset: (watcher) => this.#afterEntry(() => this.#cancelAsCompacted(watcher)),
   };
 

@@ -161,7 +161,12 @@ export class RestoreByRows {
     const deadline = clock.now() + ("stamp" in command ? PATIENCE_AT_FIRST_MS : PATIENCE_MS);
     for (;;) {
       // The backup may have replaced the client's token, too.
-      const outcome = await replica.write(command, { forwards: true, confirm: () => void (isDone() || confirm()) });
+      const outcome = await replica.write(command, {
+        forwards: true,
+        confirm: () => {
+          if (!isDone()) confirm();
+        },
+      });
       if (outcome.kind === "done") return outcome.result;
       const isOver = clock.now() > deadline || (outcome.kind === "refused" && !isPassing(outcome.refusal.kind));
       if (isOver) throw new RestoreWriteFailed(outcome);

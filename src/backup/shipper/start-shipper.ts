@@ -74,7 +74,11 @@ export function startShipper(options: StartShipperOptions): RunningShipper {
     },
     events,
   });
-  node.observe({ onObservation: ({ kind }) => void (kind === "role" && clock.defer(() => shipper.poll())) });
+  node.observe({
+    onObservation: ({ kind }) => {
+      if (kind === "role") clock.defer(() => shipper.poll());
+    },
+  });
   let probing = new AbortController();
   const probe = (): void => {
     probing.abort();

@@ -77,7 +77,11 @@ export class Writes {
       expectsLeader: () =>
         node.status().core.leader !== undefined || clock.now() - this.#leaderChangedAt < LEADER_CHANGE_MS,
     };
-    node.observe({ onObservation: ({ kind }) => void (kind === "leader" && (this.#leaderChangedAt = clock.now())) });
+    node.observe({
+      onObservation: ({ kind }) => {
+        if (kind === "leader") this.#leaderChangedAt = clock.now();
+      },
+    });
     if (callMember === undefined) return;
     this.#forwarder = new WriteForwarder({
       clock,

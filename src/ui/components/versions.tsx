@@ -20,7 +20,9 @@ export function useVersions(name: string, index: number | undefined): Versions |
   const newest = data?.versions[0];
   const listed = newest === undefined || newest.kind === "delete" ? 0 : newest.modify_index;
   // A cached list may have versions that were erased since.
-  useEffect(() => void (data !== undefined && reload()), []);
+  useEffect(() => {
+    if (data !== undefined) reload();
+  }, []);
   useEffect(() => {
     if (data !== undefined && index !== undefined && index !== listed) reload();
   }, [index, data === undefined]);

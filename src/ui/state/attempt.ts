@@ -36,7 +36,9 @@ export function useAttempt(): Attempt {
     current.running = running;
     setShown({ running, error: "" });
     // Closing the tab would leave an import half done.
-    const confirmUnload = (event: Event): void => void (current.running !== undefined && event.preventDefault());
+    const confirmUnload = (event: Event): void => {
+      if (current.running !== undefined) event.preventDefault();
+    };
     addEventListener("beforeunload", confirmUnload);
     const error = await work(running.cancellation.signal).then(
       () => "",

@@ -125,6 +125,7 @@ class Reader {
     this.#abort = new AbortController();
     const end = effect(() => {
       const changed = throttledIndexOf(this.#kind);
+      // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the read subscribes this effect
       void this.#entry.handovers.value;
       if (changed === this.#entry.index) this.#entry.currentAt = currentAt.value;
       if (isHidden.value && this.#entry.index !== undefined) return;

@@ -7,7 +7,9 @@ export function byteStream(parts: AsyncGenerator<Uint8Array>): ReadableStream<Ui
         if (next.done === true) controller.close();
         else controller.enqueue(next.value);
       },
-      cancel: async () => void (await parts.return(undefined)),
+      cancel: async () => {
+        await parts.return(undefined);
+      },
     },
     { highWaterMark: 0 },
   );

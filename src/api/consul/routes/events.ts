@@ -62,7 +62,8 @@ function checkFilters(event: Pick<UserEvent, "node" | "service" | "tag">): void 
   if (event.tag !== "" && event.service === "") throw serverError("Cannot provide tag filter without service filter");
   for (const name of ["node", "service", "tag"] as const) {
     try {
-      void new Pattern(event[name]);
+      // oxlint-disable-next-line no-new -- only the error matters
+      new Pattern(event[name]);
     } catch (cause) {
       throw serverError(`Invalid ${name} filter: ${messageOf(cause)}`);
     }

@@ -27,7 +27,9 @@ export function fromYaml(text: string): unknown {
   const [error] = document.errors;
   if (error !== undefined) throw new TypeError(error.message.replace(/; please.*?\)/, "").replace(/:?\n[^]*$/, ""));
   visit(document, {
-    Scalar: (_, scalar) => void (isCutOff(scalar, text) && (scalar.value = String(scalar.value).replace(/\n$/, ""))),
+    Scalar: (_, scalar) => {
+      if (isCutOff(scalar, text)) scalar.value = String(scalar.value).replace(/\n$/, "");
+    },
   });
   return fromPlain(document.toJS({ mapAsMap: true }));
 }
