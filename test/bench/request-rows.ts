@@ -68,7 +68,8 @@ export const ETCD_ROWS: readonly Row[] = [
   row("get", "Get 100 B", [32, 1], { ...ONE_KEY, name: "k/small/{n}", choices: 20_000, valueBytes: SMALL }),
   row("get-large", "Get 100 KB", [8, 1], { ...ONE_KEY, name: "k/large/{n}", choices: 200, valueBytes: LARGE }),
   row("count", "Count 20,000 keys", [4, 5], { ...SMALL_KEYS, countOnly: true }),
-  row("names", "20,000 names", [2, 1], { ...SMALL_KEYS, keysOnly: true, want: 20_000 }),
+  row("range", "1,000 keys", [2, 2], { ...SMALL_KEYS, limit: 1000, want: 1000, valueBytes: SMALL }),
+  row("names", "20,000 names", [2, 2], { ...SMALL_KEYS, keysOnly: true, want: 20_000 }),
   row("page", "Page of 500 values of 4 KB", [2, 1.25], {
     kind: "range",
     name: "k/medium/",
@@ -123,11 +124,12 @@ const TEN = "/v1/health/service/s{n}?passing";
 export const CONSUL_SEED: Seed = [
   [10_000, KEY_CHANGE],
   [1000, CHANGE],
+  [100, putKey("leader", "hundred", 100, SMALL)],
   ...Array.from({ length: 10 }, (_, at) => [500, register("s{n}", `n-${at}`, `127.10.0.${at + 1}`)] as const),
 ];
 
 const HEALTH = row("health", "Health of 1,000 instances", [1, 3], CHANGE, get(BIG, '"Checks"', 1000));
-const KEYS = row("keys", "10,000 keys", [1, 1], KEY_CHANGE, get("/v1/kv/k/small/?recurse", '"Key"', 10_000));
+const KEYS = row("keys", "10,000 keys", [1, 2], KEY_CHANGE, get("/v1/kv/k/small/?recurse", '"Key"', 10_000));
 const DNS = row("dns", "Agent: DNS", [16, 1], LOOKUP);
 
 /** A key, as each system's own client reads it by default. Only Konsul's read asks a quorum. */
@@ -148,14 +150,16 @@ export const CONSUL_ROWS: readonly Row[] = [
     title: "The same natively",
     nativeSteps: [CHANGE, get("/services/s-big?passing", '"port"', 1000)],
   },
-  row("checks", "6,000 checks", [1, 1.5], CHANGE, get("/v1/health/state/any", '"Name":"up"', 6000)),
+  row("checks", "6,000 checks", [1, 2.5], CHANGE, get("/v1/health/state/any", '"Name":"up"', 6000)),
+  row("catalog", "Catalog of 1,000 instances", [1, 2.5], CHANGE, get("/v1/catalog/service/s-big", '"ServiceID"', 1000)),
   row("critical", "Critical checks", [1, 1], CHANGE, get("/v1/health/state/critical", "[]", 1)),
-  row("services", "500 service names", [1, 1], CHANGE, get("/v1/catalog/services", '"http"', 501)),
-  row("nodes", "1,000 nodes", [1, 1], NODE_CHANGE, get("/v1/catalog/nodes", '"127.9.', 1000)),
+  row("services", "500 service names", [1, 2], CHANGE, get("/v1/catalog/services", '"http"', 501)),
+  row("nodes", "1,000 nodes", [1, 1.1], NODE_CHANGE, get("/v1/catalog/nodes", '"127.9.', 1000)),
   KEYS,
   {
     ...KEYS,
     id: "native-keys",
+    aim: 1,
     title: "The same natively",
     nativeSteps: [KEY_CHANGE, get("/kv/?prefix=k/small/&limit=10000", '"key"', 10_000)],
   },
@@ -166,6 +170,7 @@ export const CONSUL_ROWS: readonly Row[] = [
   row("agent-get-1", "Agent: get, 1 client", [1, 1], AGENT_GET),
   row("agent-get-32", "Agent: get, 32 clients", [32, 1], AGENT_GET),
   row("agent-get", "Agent: consistent get", [64, 1], get("/v1/kv/k/small/{n}?consistent", '"Key"', 1, "agent")),
+  row("agent-keys", "Agent: 100 keys", [8, 2.5], get("/v1/kv/k/hundred/?recurse", '"Key"', 100, "agent")),
   row("agent-health", "Agent: health of 10", [16, 1], get(TEN, '"Checks"', 10, "agent")),
   {
     ...row("agent-cached", "The same, Consul caching", [16, 1], get(`${TEN}&cached`, '"Checks"', 10, "agent")),

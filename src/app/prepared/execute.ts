@@ -73,8 +73,11 @@ export function executeQuery(context: QueryContext, request: QueryRequest): Quer
   const reader = readerFor(context, query, request);
   if ("kind" in reader) return reader;
   const { selection } = query;
-  const load = (): readonly PlacedInstance[] =>
-    registry.serviceNamesLike(selection.service).flatMap((name) => registry.instancesOf(name));
+  // A moment decodes only the instances that have changed since the last execution.
+  const load = (): readonly PlacedInstance[] => {
+    const moment = registry.moment();
+    return registry.serviceNamesLike(selection.service).flatMap((name) => [...moment.placedInstances(name)]);
+  };
   const version = serviceIndexes(context, query).join();
   const selected = select({ owner: context.replica.fsm, version, load }, selection, reader);
   const targets = selected.instances.length === 0 && request.mayFailOver ? targetsOf(context, selection) : [];
