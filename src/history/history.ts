@@ -42,6 +42,8 @@ type FollowedState = Pick<KonsulFsm, "follow" | "erasures" | "settings" | "appli
 const TRIM_MS = 10_000;
 /** How often changes are passed to the Worker. */
 const FLUSH_MS = 250;
+/** Under load, segments wait so long for a common commit, because its syncs delay those of the log. */
+const COMMIT_MS = 1000;
 /** The limit for the values of one entry, together with the changes that wait for the Worker. */
 const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
 /** The limit for changes that wait for the Worker. Further ones are dropped, and backfilled from a peer later. */
@@ -58,6 +60,8 @@ export class History {
   /** The changes up to this index were passed to the Worker, or dropped. */
   #passedUntil: LogIndex = 0;
   #waitingBytes = 0;
+  /** Changes that are passed before this time may wait for a common commit. */
+  #commitAt = -Infinity;
   /** How much of `spareBytes` is used. */
   #spentBytes = 0;
   /** The last write to the file failed. */
@@ -259,12 +263,14 @@ export class History {
     this.#spentBytes = isShort || this.#isFailing ? this.#spentBytes + size : 0;
     const isTooMuch = this.#spentBytes > spareBytes || this.#waitingBytes + size > WAITING_BYTES_MAX;
     if (isTooMuch || this.#unrecorded !== undefined) return this.#drop(until, isShort);
-    const isQueued = this.#waitingBytes > 0;
+    const now = this.#options.clock.now();
+    const mayWait = this.#waitingBytes > 0 || now < this.#commitAt;
+    if (!mayWait) this.#commitAt = now + COMMIT_MS;
     this.#waitingBytes += size;
     const buffer = batch?.bytes.buffer;
     const transfer = buffer instanceof ArrayBuffer ? [buffer] : [];
     void this.#thread
-      .call("append", batch === undefined ? { until, time, isQueued } : { batch, until, time, isQueued }, transfer)
+      .call("append", batch === undefined ? { until, time, mayWait } : { batch, until, time, mayWait }, transfer)
       .then(
         () => (this.#isFailing = false),
         (cause: unknown) => this.#fail(cause),

@@ -84,7 +84,7 @@ export class RetainedHistory {
     return latest;
   }
 
-  append({ batch, until, time, isQueued }: WorkerCalls["append"]["request"]): void {
+  append({ batch, until, time, mayWait }: WorkerCalls["append"]["request"]): void {
     const { readings, erasures } = readingsAndErasuresIn(batch?.bytes ?? EMPTY_BYTES);
     try {
       // This must precede the append: if the process crashes in between, the entries are replayed from the log.
@@ -93,7 +93,7 @@ export class RetainedHistory {
     } finally {
       const cleaned = batch && clean(batch, [...erasures, ...exclusionsOf(this.#excluded)]);
       const limited = cleaned && batch.hasLargeEntry === true ? this.#withinShare(cleaned) : cleaned;
-      this.segments.append(limited, until, time, isQueued);
+      this.segments.append(limited, until, time, mayWait);
     }
   }
 

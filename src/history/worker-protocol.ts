@@ -66,8 +66,8 @@ export interface WorkerCalls {
       readonly batch?: RecordedBatch;
       readonly until: LogIndex;
       readonly time: number;
-      /** Earlier changes were still waiting for the Worker. */
-      readonly isQueued?: boolean;
+      /** The changes may wait in memory for later ones, to share a commit. */
+      readonly mayWait?: boolean;
     };
     readonly response: void;
   };

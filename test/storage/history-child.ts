@@ -8,12 +8,12 @@ import { Segments } from "../../src/history/segments.ts";
 export const BYTES_MAX = 6 * 1024 * 1024;
 
 /** Appends one change of a key, which takes a segment of its own. */
-export function replace(segments, { key = "loop", before = randomBytes(600_000), isQueued = true } = {}) {
+export function replace(segments, { key = "loop", before = randomBytes(600_000), mayWait = true } = {}) {
   const index = segments.until + 1;
   const writer = new BatchWriter();
   writer.entry({ index, time: 1, dating: "exact", by: "" });
   writer.row(KEYS_TABLE, utf8(key), new ByteReader(before), randomBytes(10));
-  segments.append({ first: index, last: index, begun: 1, ended: 1, bytes: writer.release() }, index, 1, isQueued);
+  segments.append({ first: index, last: index, begun: 1, ended: 1, bytes: writer.release() }, index, 1, mayWait);
 }
 
 if (import.meta.main) {

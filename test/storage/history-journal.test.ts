@@ -2,9 +2,14 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, spyOn, test } from "bun:test";
 import { recoverDirectory } from "../../src/agent/index.ts";
 import { createPrng, runAll, utf8 } from "../../src/base/index.ts";
+import { createKonsulFsm } from "../../src/fsm/index.ts";
+import { applyNext } from "../../src/fsm/testing/log.ts";
+import { createManualClock } from "../../src/node/testing/manual-clock.ts";
+import { History } from "../../src/history/index.ts";
+import { HistoryThread } from "../../src/history/history-thread.ts";
 import { readBatch, withoutValues } from "../../src/history/batch.ts";
 import { Segments } from "../../src/history/segments.ts";
 import { copyDatabase, removeDatabase } from "../../src/storage/index.ts";
@@ -78,7 +83,7 @@ test("the WAL of an earlier release is taken in and deleted", () => {
   const [from, to] = [temporaryFolder(), temporaryFolder()];
   const segments = new Segments(join(from, "history.db"), BYTES_MAX);
   segments.file.database.run("PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL");
-  replace(segments, { isQueued: false });
+  replace(segments, { mayWait: false });
   copyDatabase(join(from, "history.db"), to);
   segments.close();
   expect(statSync(join(to, "history.db-wal")).size).toBeGreaterThan(600_000);
@@ -87,15 +92,38 @@ test("the WAL of an earlier release is taken in and deleted", () => {
   copy.close();
 });
 
-test("queued changes share a commit, and still get a segment each", () => {
+test("changes that may wait share a commit, and still get a segment each", () => {
   const segments = new Segments(":memory:", BYTES_MAX);
   const stored = () => segments.file.database.query("SELECT first, last FROM segments").values();
   for (let count = 0; count < 2; count += 1) replace(segments);
   expect([stored(), indexesIn(segments)]).toEqual([[], [1, 2]]);
-  replace(segments, { isQueued: false });
+  replace(segments, { mayWait: false });
   expect(stored()).toEqual([1, 2, 3].map((index) => [index, index]));
   for (let count = 0; count < 8; count += 1) replace(segments);
   expect(stored().length).toBeGreaterThan(3);
+});
+
+test("the changes of a second may wait for one commit, even if the Worker keeps up", async () => {
+  const [clock, fsm] = [createManualClock(), createKonsulFsm()];
+  const limits = { keptMs: 1e9, bytesMax: 1e9 };
+  const history = new History({
+    path: ":memory:",
+    lineage: "c",
+    ...limits,
+    clock,
+    isShortOfSpace: () => false,
+    warn: () => undefined,
+  });
+  await history.open(fsm);
+  using call = spyOn(HistoryThread.prototype, "call");
+  for (const pauseMs of [0, 400, 400, 400, 400]) {
+    clock.advance(pauseMs);
+    applyNext(fsm, { kind: "kv-set", key: utf8("k"), value: randomBytes(10), flags: 0n });
+    await history.state();
+  }
+  await history.close();
+  const appends = call.mock.calls.filter(([op, request]) => op === "append" && request.batch !== undefined);
+  expect(appends.map(([, { mayWait }]) => mayWait)).toEqual([false, true, true, false, true]);
 });
 
 test("at the size limit, no file keeps an erased value, and no free page is left for an aborted write", () => {

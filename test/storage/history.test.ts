@@ -382,10 +382,10 @@ describe("the history", () => {
   });
 
   test("keeps the changes just before a large restore if the process dies before the end of it is written", async () => {
-    // Queued appends would be written together with the end of the restore.
+    // Appends that wait would be written together with the end of the restore.
     const call = Reflect.get(HistoryThread.prototype, "call");
     using _ = spyOn(HistoryThread.prototype, "call").mockImplementation(function (op, request, transfer) {
-      return call.call(this, op, op === "append" ? { ...request, isQueued: false } : request, transfer);
+      return call.call(this, op, op === "append" ? { ...request, mayWait: false } : request, transfer);
     });
     const fsm = createKonsulFsm();
     const { history } = await follow("before a restore", fsm);
