@@ -38,7 +38,7 @@ async function tokenWith(Rules) {
   return (await ask(hub, "PUT acl/token", { Policies: [{ ID }] })).SecretID;
 }
 
-const recipe = readPages().find(({ place, text }) => place.includes("prepared-queries") && text.includes("NearestN"));
+const recipe = readPages().find(({ place, text }) => place.includes("reference/dns.md") && text.includes("NearestN"));
 for (const site of [hub, east, west]) await ask(site, "POST query", recipe.text.split("'")[1]);
 // Before any lookup caches the list of services.
 await register(west, "w", "Mixed");

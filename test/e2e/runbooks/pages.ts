@@ -21,7 +21,11 @@ const FIRST_PAGES = ["production.md", "teams.md", "discovery.md", "reference/con
 const LAST_PAGE = "first-month.md";
 
 /** These pages continue with the cluster of another page, and so follow it. */
-const FOLLOWS: Record<string, string> = { "etcd-compatibility.md": "etcd.md" };
+const FOLLOWS: Record<string, string> = {
+  "etcd-compatibility.md": "etcd.md",
+  // Its last section moves the cluster to other hosts.
+  "recovery.md": "rolling-upgrades.md",
+};
 
 /** The pages of the guide and of the reference, as paths below docs/, in the order of their names. */
 export function manualPages(): readonly string[] {

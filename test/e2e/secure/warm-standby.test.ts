@@ -57,7 +57,7 @@ const recordOf = ({ nodes }) => nodes.find(({ name }) => name === standby.name);
 
 /** Runs a block of the page with these hosts' addresses. */
 async function runStep(step: string): Promise<void> {
-  const { text } = readPages().find(({ place, tags }) => place.includes("warm-standby") && tags.get("step") === step);
+  const { text } = readPages().find(({ place, tags }) => place.includes("recovery.md") && tags.get("step") === step);
   await hosts.shell("[ -e set-servers.sh ] || konsul scripts");
   const line = text.replaceAll(/10\.0\.1\.3(\d)/g, (_, at) => second[at].address);
   const run = async () => hosts.shell(`. prod/admin.env && ${line}`).then(() => "done", String);
