@@ -3,21 +3,18 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { plural } from "../base/quantity-text.ts";
 import { findInstances, type FoundInstances } from "./api/find-instances.ts";
 import { readServices, type Service } from "./api/services.ts";
-import { excerptsOf, type Found, type KeyRow } from "./api/keys.ts";
+import { excerptsOf, readRows, type Found, type KeyRow } from "./api/keys.ts";
 import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
 import { Secret } from "./components/secret.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { idWord } from "./pages/service-filter.ts";
 import { go, to } from "./router.ts";
 import { omittedOf } from "./state/permissions.ts";
-import { actions, undoAction } from "./state/undo.ts";
 import { isPaletteOpen, takeBufferedKeys } from "./state/command-palette.ts";
 import { useLive } from "./state/live.ts";
 import { useDebounced } from "./state/debounce.ts";
 import { useFullSearch } from "./state/full-search.ts";
-import { useAttempt } from "./state/attempt.ts";
 import { GroupedNumber } from "./text/numbers.tsx";
-import { clock } from "./text/times.tsx";
 import { isHelpShown } from "./keyboard.tsx";
 
 interface Hit {
@@ -26,8 +23,10 @@ interface Hit {
   /** Other words that find it. */
   readonly keywords?: string;
   readonly status?: string;
-  /** A URL of the UI, or an action. */
-  readonly open: string | ((cancelled: AbortSignal) => Promise<unknown>);
+  /** Its name is the whole search text. */
+  readonly isExact?: boolean;
+  /** A URL of the UI, or a function that shows something. A hit never changes data: Enter may open it unseen. */
+  readonly open: string | (() => void);
 }
 
 interface Group {
@@ -76,13 +75,13 @@ const ACTIONS: readonly Hit[] = [
     text: "Keyboard shortcuts",
     note: "",
     keywords: "help",
-    open: async () => Promise.resolve((isHelpShown.value = true)),
+    open: () => (isHelpShown.value = true),
   },
   {
     text: "HTTP API reference",
     note: "",
     keywords: "help docs documentation swagger openapi",
-    open: async () => Promise.resolve(location.assign("/swagger")),
+    open: () => location.assign("/swagger"),
   },
 ];
 const EACH_MAX = 5;
@@ -94,6 +93,12 @@ function has(text: string, words: readonly string[]): boolean {
 
 function close(): void {
   isPaletteOpen.value = false;
+}
+
+function open({ open: target }: Hit): void {
+  close();
+  if (typeof target === "string") go(target);
+  else target();
 }
 
 /** Focuses the field in the element that gets this ref, and gives the focus back when that unmounts. */
@@ -120,13 +125,6 @@ export function CommandPalette(): JSX.Element {
   const { groups, summary, isComplete, isFirstKnown } = useHits(searchText);
   const hits = groups.flatMap((group) => group.hits);
   const box = useFocusedBox();
-  const { error, run } = useAttempt();
-  const open = ({ open: target }: Hit): void => {
-    if (typeof target === "string") {
-      close();
-      go(target);
-    } else run(async (cancelled) => target(cancelled).then(close), { label: "Undo", mayCancel: true });
-  };
   const isReady = typed.trim() === searchText && isFirstKnown;
   useEffect(() => {
     if (!isEntered || !isReady) return;
@@ -171,7 +169,7 @@ export function CommandPalette(): JSX.Element {
         </div>
         <Hits searchText={searchText} isComplete={isComplete} groups={groups} chosen={chosen} onOpen={open} />
         <footer class="muted">
-          <span role="status">{error === "" ? summary : `${error}.`}</span>
+          <span role="status">{summary}</span>
           <span class="medium">↑ ↓ select, Enter open, Esc close</span>
         </footer>
       </div>
@@ -246,16 +244,14 @@ function machineHits(
 ): readonly Hit[] {
   const words = searchText.toLowerCase().split(/\s+/);
   const known = new Set(machines.map(({ address }) => address));
-  const isExact = (one: { readonly name: string; readonly address: string }): boolean =>
-    one.name === searchText || one.address === searchText;
   const hosts = new Set(instances.map(({ address }) => address.replace(/:\d+$/, "")));
   return [
     ...machines
       .filter(({ name, address }) => has(name, words) || address.startsWith(searchText))
-      .toSorted((a, b) => Number(isExact(b)) - Number(isExact(a)))
       .map(({ name, address, state }) => ({
         text: `${name}, ${address}`,
         note: stateLabel({ state }),
+        isExact: name === searchText || address === searchText,
         open: to("machine", { name }),
       })),
     ...[...hosts]
@@ -280,76 +276,89 @@ function useHits(searchText: string): AllHits {
     kind: "services",
     load: async (abort) => (hasQuery ? findInstances(searchText, abort) : undefined),
   });
+  // The search lists only its first matches, so the key of exactly this name is read apart.
+  const firstKey = useLive({
+    name: `first key ${searchText}`,
+    kind: "kv",
+    load: async (abort) => (hasQuery ? (await readRows({ prefix: searchText, offset: 0, limit: 1 }, abort)).rows : []),
+  });
   // If the key search fails, the other results stay.
   const { found: keys, error: keysError } = useFullSearch("", searchText);
   const [services, machines, instances] = [serviceList.data, machineList.data, instanceSearch.data];
-  const undo = actions.value.map((action): Hit => ({
-    text: `Undo: ${action.text.toLowerCase()} ${action.name}`,
-    note: clock(action.at),
-    open: async (cancelled) => undoAction(action, cancelled),
-  }));
-  const actionHits = [...undo, ...ACTIONS, ...maintenanceHits(services ?? [], words)].filter(
-    ({ text, keywords = "" }) => has(`${text} ${keywords}`, words),
+  const actionHits = [...ACTIONS, ...maintenanceHits(services ?? [], words)].filter(({ text, keywords = "" }) =>
+    has(`${text} ${keywords}`, words),
   );
-  const serviceHits = (services ?? []).filter(({ name }) => hasQuery && has(name, words));
+  const serviceHits = (services ?? [])
+    .filter(({ name }) => hasQuery && has(name, words))
+    .map((service) => serviceHit(service, searchText));
+  const instanceHits = (instances?.instances ?? []).map((instance) => instanceHit(instance, searchText));
   const nodeHits = hasQuery ? machineHits(machines ?? [], instances?.instances ?? [], searchText) : [];
-  const groups: readonly Group[] = [
-    {
-      title: "Services",
-      count: serviceHits.length,
-      hits: serviceHits.slice(0, EACH_MAX).map(({ name, state, passing, instances: all }) => ({
-        text: name,
-        note: `${passing} of ${all} passing`,
-        status: state === "down" ? "critical" : state === "hurt" ? "warning" : state === "warning" ? "notice" : state,
-        open: to("service", { name }),
-      })),
-    },
-    {
-      title: "Instances",
-      count: instances?.count ?? 0,
-      hits: (instances?.instances ?? []).slice(0, EACH_MAX).map(({ service, id, address, status }) => ({
-        text: `${id}, ${address}`,
-        note: status,
-        status,
-        open: to("service", { name: service, q: idWord(id) }),
-      })),
-    },
-    { title: "Machines", count: nodeHits.length, hits: nodeHits.slice(0, EACH_MAX) },
-    { title: "Actions", count: actionHits.length, hits: actionHits.slice(0, hasQuery ? EACH_MAX : 12) },
-    {
-      title: "Keys",
-      count: keys === undefined ? 0 : keys.by_name + keys.by_value,
-      hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(keyHit),
-    },
+  const keyHits = [
+    ...(firstKey.data ?? []).filter(({ key }) => key === searchText).map((row) => keyHit(row, true)),
+    ...(keys?.rows ?? []).filter(({ key }) => key !== searchText).map((row) => keyHit(row, false)),
+  ];
+  const groups = [
+    groupOf("Services", serviceHits),
+    { ...groupOf("Instances", instanceHits), count: instances?.count ?? 0 },
+    groupOf("Machines", nodeHits),
+    groupOf("Actions", actionHits, hasQuery ? EACH_MAX : 12),
+    { ...groupOf("Keys", keyHits, 2 * EACH_MAX), count: keys === undefined ? 0 : keys.by_name + keys.by_value },
   ];
   // In the order of the groups.
-  const searches = [
-    serviceList,
-    instanceSearch,
-    machineList,
-    { data: ACTIONS, error: undefined },
-    { data: keys, error: keysError },
-  ];
-  const first = groups.findIndex(({ hits }) => hits.length > 0);
-  const deciding = first === -1 ? searches : searches.slice(0, first + 1);
+  const haveEnded = [serviceList, instanceSearch, machineList, { data: ACTIONS, error: undefined }, firstKey].map(
+    ({ data, error }) => (data ?? error) !== undefined,
+  );
+  const exact = groups.find(({ hits }) => hits[0]?.isExact === true);
+  const shown = groups.filter((group) => group !== exact && group.hits.length > 0);
+  const hasFirstHit = shown.length > 0 || keysError !== undefined || (keys !== undefined && keys.next === undefined);
+  const isDecided =
+    exact === undefined
+      ? haveEnded.every(Boolean) && hasFirstHit
+      : haveEnded.slice(0, groups.indexOf(exact)).every(Boolean);
   return {
-    isFirstKnown:
-      !hasQuery ||
-      (deciding.every(({ data, error }) => (data ?? error) !== undefined) &&
-        (first !== -1 || keys?.next === undefined)),
-    groups: groups.filter(({ hits }) => hits.length > 0),
+    isFirstKnown: !hasQuery || isDecided,
+    groups: exact === undefined ? shown : [exact, ...shown],
     summary: hasQuery ? <Searched keys={keys} error={keysError} /> : "",
     isComplete: keysError !== undefined || (keys !== undefined && keys.searched === keys.total),
   };
 }
 
-function keyHit(row: KeyRow): Hit {
+/** Exact names come first. */
+function groupOf(title: string, all: readonly Hit[], countMax = EACH_MAX): Group {
+  const sorted = all.toSorted((a, b) => Number(b.isExact === true) - Number(a.isExact === true));
+  return { title, count: all.length, hits: sorted.slice(0, countMax) };
+}
+
+const STATUSES: Readonly<Record<string, string>> = { down: "critical", hurt: "warning", warning: "notice" };
+
+function serviceHit({ name, state, passing, instances }: Service, searchText: string): Hit {
+  return {
+    text: name,
+    note: `${passing} of ${instances} passing`,
+    status: STATUSES[state] ?? state,
+    isExact: name === searchText,
+    open: to("service", { name }),
+  };
+}
+
+function instanceHit({ service, id, address, status }: FoundInstances["instances"][number], searchText: string): Hit {
+  const url = to("service", { name: service, q: idWord(id) });
+  return {
+    text: `${id}, ${address}`,
+    note: status,
+    status,
+    isExact: id === searchText || address === searchText,
+    open: url,
+  };
+}
+
+function keyHit(row: KeyRow, isExact: boolean): Hit {
   const match = (
     <Secret name={row.key} texts={excerptsOf(row)} isInLink>
       {row.text}
     </Secret>
   );
-  return { text: row.key, note: row.found_in === "value" ? match : "", open: to("key", { name: row.key }) };
+  return { text: row.key, note: row.found_in === "value" ? match : "", isExact, open: to("key", { name: row.key }) };
 }
 
 /** How many keys were searched: without that, "no results" could be misleading. */

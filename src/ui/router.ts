@@ -1,4 +1,5 @@
 import { computed, signal } from "@preact/signals";
+import { randomId } from "./text/random-id.ts";
 
 export const BASE = "/ui/";
 /** The page to which an OIDC provider sends the browser back. */
@@ -8,6 +9,8 @@ export const OIDC_CALLBACK = "oidc/callback";
 const currentUrl = signal(new URL(location.href));
 export const page = computed(() => currentUrl.value.pathname.slice(BASE.length).replace(/\/$/, ""));
 export const query = computed(() => currentUrl.value.searchParams);
+/** The text of the page's filter. A pasted one often has a space around it. */
+export const filterText = computed(() => query.value.get("q")?.trim() ?? "");
 
 /** The URL of a page. Empty parameters are omitted. */
 export function to(name: string, parameters: Readonly<Record<string, string | undefined>> = {}): string {
@@ -23,8 +26,7 @@ let entry = entryId(history.state);
 
 function entryId(state: unknown): string {
   if (typeof state === "object" && state !== null && "id" in state) return String(state.id);
-  // Not `crypto.randomUUID`, which a page without HTTPS lacks.
-  const id = crypto.getRandomValues(new Uint32Array(2)).join("-");
+  const id = randomId();
   history.replaceState({ id }, "");
   return id;
 }

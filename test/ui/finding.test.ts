@@ -3,6 +3,12 @@ import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { BROWSER, closeBrowser, closeTabs, faultsOf, openTab, sees } from "./browser.ts";
 
+async function search(page, text: string) {
+  await page.keyboard.press("Control+k");
+  await page.getByRole("combobox", { name: "Search" }).fill(text);
+  await page.keyboard.press("Enter");
+}
+
 describe.if(requires(BROWSER))("finding things in the browser", () => {
   let node: TestAgent;
   const register = async (Service: string, ID: string, more = {}) =>
@@ -41,6 +47,44 @@ describe.if(requires(BROWSER))("finding things in the browser", () => {
       await page.waitForURL(`**/ui/service?name=web&q=id%3A${id}`);
       await sees(page, "Instances: 1 of 2");
     }
+  });
+
+  test("a search for a key that was just saved opens it, and changes nothing", async () => {
+    await node.call("PUT /kv/cfg/db", "old");
+    const page = await openTab();
+    await page.goto(`${node.url}/ui/key?name=cfg/db`);
+    await page.getByRole("button", { name: "Edit", exact: true }).click();
+    await page.locator("textarea").fill("new");
+    await page.keyboard.press("Control+s");
+    await sees(page, "Saved");
+    await page.getByRole("link", { name: "Services", exact: true }).click();
+    const writes: string[] = [];
+    page.on("request", (request) => void (request.method() !== "GET" && writes.push(request.url())));
+    await search(page, "cfg/db");
+    await page.waitForURL("**/ui/key?name=cfg/db");
+    expect([writes, (await node.call("GET /kv/cfg/db")).body.value]).toEqual([[], "new"]);
+  });
+
+  test("the exact name is the first hit, and a space around a text does not count", async () => {
+    const keys = ["web/port", "we", ...Array.from({ length: 600 }, (_, at) => `env-${at}/web/port`)];
+    for (let at = 0; at < keys.length; at += 100) {
+      const operations = keys.slice(at, at + 100).map((key) => ({ op: "set", key, value: "80" }));
+      await node.call("POST /kv/txn", { operations });
+    }
+    await register("a-web", "a-1");
+    const page = await openTab();
+    await page.goto(`${node.url}/ui/sessions`);
+    await sees(page, "No sessions");
+    for (const [text, target] of [
+      ["web/port ", "key?name=web/port"],
+      ["web", "service?name=web"],
+      ["we", "key?name=we"],
+    ]) {
+      await search(page, text);
+      await page.waitForURL(`**/ui/${target}`);
+    }
+    await page.goto(`${node.url}/ui/kv?q=env-17/web/port%20`);
+    await page.locator("main a[href$='name=env-17/web/port']").waitFor();
   });
 
   test("a tag may contain an equals sign, and the name of a service a slash", async () => {

@@ -109,12 +109,15 @@ describe.if(requires(BROWSER))("one login after another in a browser", () => {
     expect(await page.locator("body").innerText()).not.toContain("a/private");
     await logIn(page, second);
     expect(await page.locator("textarea").inputValue()).toBe("hunter2");
-    await page.keyboard.press("Control+k");
-    await sees(page, "Undo: deleted a/private");
+    await page.locator("h1").click();
+    await page.keyboard.press("z");
+    await page.getByRole("complementary", { name: "Undo" }).getByText("Deleted a/private").waitFor();
     await page.keyboard.press("Escape");
     await expire(page, second);
     await logIn(page, await secretOf("bob"));
     expect(await page.locator("textarea").inputValue()).toBe("");
+    await page.locator("h1").click();
+    await page.keyboard.press("z");
     await page.keyboard.press("Control+k");
     await sees(page, "Show services");
     expect(await page.locator("body").innerText()).not.toContain("a/private");

@@ -18,7 +18,7 @@ import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { NoLeaderItem, OutageItem, outageKey, ServerOutageItem } from "../components/outages.tsx";
 import { ValueDiff } from "../components/value-diff.tsx";
 import { width } from "../components/virtual-list.ts";
-import { query, updateQuery, to } from "../router.ts";
+import { filterText, query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { mayView, omittedOf } from "../state/permissions.ts";
@@ -34,7 +34,7 @@ const OUTAGES_PAGE = 20;
 /** Outages and changes in a time range, and the differences between its ends, which can be reverted. */
 export function History(): JSX.Element {
   const { since, until, from } = timeRangeOf();
-  const filter = useDebounced(query.value.get("q") ?? "");
+  const filter = useDebounced(filterText.value);
   const isEvery = query.value.get("every") !== null;
   const kind = query.value.get("status") ?? "";
   return (

@@ -11,7 +11,7 @@ import { AllKeys, FoundKeys, KeyListHeader, totalOf, useRows, type KeyFilterOpti
 import { lazy } from "../components/lazy.tsx";
 import { Tree } from "../components/tree.tsx";
 import { useDialog } from "../components/use-dialog.tsx";
-import { query, to, updateQuery } from "../router.ts";
+import { filterText, query, to, updateQuery } from "../router.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useFullSearch } from "../state/full-search.ts";
 import { useLive } from "../state/live.ts";
@@ -36,7 +36,7 @@ const FILTERS = [
 export function Keys(): JSX.Element {
   const prefix = query.value.get("prefix") ?? "";
   const FilteredView = FILTERED_VIEWS.get(query.value.get("status") ?? "");
-  const filter = useDebounced(query.value.get("q") ?? "");
+  const filter = useDebounced(filterText.value);
   const searchText = FilteredView === undefined ? filter : "";
   const { data, error } = useRows(prefix, 0);
   const permissions = usePermissions({ resource: "kv", name: prefix });

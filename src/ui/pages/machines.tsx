@@ -6,7 +6,7 @@ import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
-import { query, to, updateQuery } from "../router.ts";
+import { filterText, query, to, updateQuery } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { useServerNames } from "../state/server-names.ts";
 import { Time } from "../text/times.tsx";
@@ -43,7 +43,7 @@ export function Machines(): JSX.Element {
 }
 
 function MachineList({ machines }: { readonly machines: readonly Machine[] }): JSX.Element {
-  const filter = (query.value.get("q") ?? "").toLowerCase();
+  const filter = filterText.value.toLowerCase();
   const matches = FILTERS.find(([value]) => value === query.value.get("status"))?.[2];
   const nameOf = useServerNames();
   const found = machines

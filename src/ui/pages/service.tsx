@@ -9,7 +9,7 @@ import { Maintenance } from "../components/maintenance.tsx";
 import { useDialog } from "../components/use-dialog.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
-import { query, updateQuery, to } from "../router.ts";
+import { filterText, query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { lazy } from "../components/lazy.tsx";
@@ -38,7 +38,7 @@ export function ServicePage(): JSX.Element {
     );
   }
   const instances = worstFirst(data.instances);
-  const words = query.value.get("q") ?? "";
+  const words = filterText.value;
   return (
     <>
       <Header key={name} {...{ service: name, instances, permissions, reload }} />
@@ -71,7 +71,7 @@ interface HeaderOptions {
 
 function Header({ service, instances, permissions, reload }: HeaderOptions): JSX.Element {
   const dialog = useDialog();
-  const filtered = mayDo(permissions, "register") ? instances.filter(instanceFilter(query.value.get("q") ?? "")) : [];
+  const filtered = mayDo(permissions, "register") ? instances.filter(instanceFilter(filterText.value)) : [];
   const affectedBy = (isEnd: boolean): readonly Instance[] =>
     filtered.filter((one) => hasOwnMaintenance(one) === isEnd);
   const open = (isInMaintenance: boolean): void => {

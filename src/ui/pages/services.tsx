@@ -10,7 +10,7 @@ import { FilterBar } from "../components/filter-bar.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { currentSpan, Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
-import { query, to, updateQuery } from "../router.ts";
+import { filterText, query, to, updateQuery } from "../router.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { omittedOf } from "../state/permissions.ts";
@@ -26,7 +26,7 @@ const STATES = ["down", "hurt", "warning", "maintenance", "passing"] as const;
 const ICONS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning", warning: "notice" };
 
 export function Services(): JSX.Element {
-  const [filter, status] = [query.value.get("q") ?? "", query.value.get("status") ?? ""];
+  const [filter, status] = [filterText.value, query.value.get("status") ?? ""];
   const words = wordsOf(filter);
   const { data: read, error } = useLive({
     name: `services ${words.meta.join(" ")}`,

@@ -11,7 +11,7 @@ import { ReadOnly } from "../components/read-only.tsx";
 import { useDialog } from "../components/use-dialog.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
 import { width } from "../components/virtual-list.ts";
-import { query, updateQuery, to } from "../router.ts";
+import { filterText, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { omittedOf, usePermissions } from "../state/permissions.ts";
 import { Path } from "../components/key-change.tsx";
@@ -24,7 +24,7 @@ const SESSIONS = { name: "sessions", kind: "sessions kv", load: readSessions };
 export function Sessions(): JSX.Element {
   const { data, error, reload } = useLive(SESSIONS);
   const permissions = usePermissions(SESSION_PERMISSIONS);
-  const filter = (query.value.get("q") ?? "").toLowerCase();
+  const filter = filterText.value.toLowerCase();
   const found = (data ?? []).filter((one) =>
     [one.id, one.name, ...one.keys].some((part) => part.toLowerCase().includes(filter)),
   );

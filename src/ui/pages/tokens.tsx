@@ -6,7 +6,7 @@ import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { width } from "../components/virtual-list.ts";
-import { go, query, to } from "../router.ts";
+import { filterText, go, query, to } from "../router.ts";
 import { LIVE_TOKENS_MAX, usePolicies, useRoles, useTokens } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
 import { deleteOwnPolicy, ownPolicyNote, useUnsharedPolicies } from "../state/own-policy.ts";
@@ -59,7 +59,7 @@ interface TokenListOptions {
 }
 
 function TokenList({ tokens, own, unshared }: TokenListOptions): JSX.Element {
-  const words = query.value.get("q") ?? "";
+  const words = filterText.value;
   const origin = query.value.get("status") ?? "";
   const { data: roles } = useRoles();
   const found = useMemo(

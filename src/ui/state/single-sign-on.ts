@@ -2,6 +2,7 @@ import { batch, signal } from "@preact/signals";
 import { completeOidcLogin, readAuthUrl, type OidcLogin } from "../api/login.ts";
 import { errorMessage } from "../api/request.ts";
 import { BASE, OIDC_CALLBACK, redirect } from "../router.ts";
+import { randomId } from "../text/random-id.ts";
 import { drafts, type Draft } from "./drafts.ts";
 import { formDrafts, type OpenForms } from "./form-drafts.ts";
 import { owner } from "./owned.ts";
@@ -25,8 +26,7 @@ export const signOnError = signal("");
 /** Sends the browser to the provider of an `oidc` method. */
 export async function startSignOn(method: string): Promise<void> {
   signOnError.value = "";
-  // Not `crypto.randomUUID`, which a page without HTTPS lacks.
-  const nonce = crypto.getRandomValues(new Uint32Array(8)).join("-");
+  const nonce = randomId();
   try {
     const url = await readAuthUrl({ method, nonce }, `${location.origin}${BASE}${OIDC_CALLBACK}`);
     suspend({ method, nonce });
