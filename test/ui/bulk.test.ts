@@ -14,6 +14,9 @@ const lines = (entries: readonly object[]) => entries.map((one) => JSON.stringif
 const numbered = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, at) => ({ key: `${prefix}k${String(at).padStart(4, "0")}`, value: `v${at}` }));
 
+/** The write of a revert's second page, and not its dry run. */
+const LATER_PAGE = /revert=.*from=(?!.*dry_run)/;
+
 async function move(page: Page, to: string, verb = "Move"): Promise<void> {
   await press(page, "Move or copy…");
   await page.getByLabel("New name").fill(to);
@@ -305,11 +308,9 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     await page.goto(`${agent.url}/ui/history?since=${since}&q=many/`);
     await press(page, "Revert all keys…");
     await sees(page, /Delete 2\D?600 keys with the prefix many\/, which did not exist at \d/);
-    await page.route(
-      /revert=.*from=/,
-      async (route) => (await agent.call("PUT /kv/many/a", "theirs"), route.continue()),
-      { times: 1 },
-    );
+    await page.route(LATER_PAGE, async (route) => (await agent.call("PUT /kv/many/a", "theirs"), route.continue()), {
+      times: 1,
+    });
     await press(page, /^Delete 2\D?600 keys/);
     await sees(page, /^Reverted 2\D?600 keys/);
     await press(page, "Undo");
@@ -321,12 +322,11 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     await page.reload();
     await press(page, "Revert all keys…");
     await sees(page, /Delete 2\D?600 keys with the prefix many\/, which did not exist at \d/);
-    await page.route(/revert=.*from=/, async (route) => (await route.fetch(), route.abort()), { times: 1 });
+    await page.route(LATER_PAGE, async (route) => (await route.fetch(), route.abort()), { times: 1 });
     await press(page, /^Delete 2\D?600 keys/);
-    await sees(page, /^Reverted \d\D?\d{3} keys.* The outcome of a write is unknown.* Stopped early/);
+    await sees(page, /^Reverted an unknown number of keys.* The outcome of a write is unknown.* Stopped early/);
     const [, start] = /konsul kv revert --prefix=many\/ --to (\d+)/.exec(await page.locator(".result").innerText())!;
-    await press(page, "Undo");
-    await sees(page, /Only the known writes were undone/);
+    expect(await page.getByRole("button", { name: "Undo" }).count()).toBe(0);
     await agent.call(`PUT /kv/?prefix=many/&revert=${start}`);
     expect(await under("many/", agent)).toEqual(all);
   });

@@ -1,6 +1,7 @@
 import type * as Api from "../../client/api-types.ts";
 import { NO_GRANTS, type Grants } from "./grants.ts";
 import { readPermissions, type PermissionQuery } from "./permissions.ts";
+import { orReadBack } from "./read-back.ts";
 import { RequestError, requestJson, send, withQuery } from "./request.ts";
 
 export type Token = Omit<Api.Token, "node" | "create_index">;
@@ -66,10 +67,8 @@ export async function readAclObject<Row>(kind: AclKind, name: string): Promise<R
 
 /** Succeeds if the object is already gone: an earlier attempt may have lost its response. */
 export async function deleteAclObject(kind: AclKind, name: string, cas: number): Promise<void> {
-  await send(aclPath(kind, name, cas), { method: "DELETE" }).catch((cause: unknown) => {
-    const isGone = cause instanceof RequestError && (cause.code === "not_found" || cause.fields["modify_index"] === 0);
-    if (!isGone) throw cause;
-  });
+  const isGone = async (): Promise<boolean> => (await readAclObject(kind, name)) === undefined;
+  await orReadBack(send(aclPath(kind, name, cas), { method: "DELETE" }), isGone);
 }
 
 export type PolicyToWrite = { readonly name: string; readonly description: string } & (
@@ -77,9 +76,9 @@ export type PolicyToWrite = { readonly name: string; readonly description: strin
   | { readonly consul_rules: string; readonly datacenters: readonly string[] }
 );
 
-/** Creates or replaces a policy, and returns its index. The server validates the rules. */
-export async function writePolicy({ name, ...json }: PolicyToWrite, cas: number): Promise<number> {
-  return (await requestJson<Policy>(aclPath("policies", name, cas), { method: "PUT", json })).modify_index;
+/** Creates or replaces a policy. The server validates the rules. */
+export async function writePolicy({ name, ...json }: PolicyToWrite, cas: number): Promise<void> {
+  await send(aclPath("policies", name, cas), { method: "PUT", json });
 }
 
 /** What the rules, given as JSON, would give access to now. Changes nothing. */

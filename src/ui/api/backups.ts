@@ -1,4 +1,5 @@
 import type * as Api from "../../client/api-types.ts";
+import { withOwnLoss } from "./read-back.ts";
 import { requestJson, send } from "./request.ts";
 
 export type Backup = Api.BackupList["backups"][number];
@@ -27,5 +28,7 @@ export async function checkBackup(file: File, signal: AbortSignal): Promise<Chec
 }
 
 export async function restoreBackup(file: File): Promise<void> {
-  await send("/snapshot", { method: "PUT", body: file, timeoutMs: TIMEOUT_MS });
+  await send("/snapshot", { method: "PUT", body: file, timeoutMs: TIMEOUT_MS }).catch((cause: unknown) => {
+    throw withOwnLoss(cause);
+  });
 }

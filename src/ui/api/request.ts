@@ -1,5 +1,9 @@
+// Every request of the UI. A browser sends a write again by itself if its connection closes without a response, and the
+// page sees only the second response. So a write gets an idempotency key here if its route takes one. For the other
+// routes, see `read-back.ts`.
 import { parseExact } from "../../base/exact-json.ts";
 import type { ErrorResponse } from "../../client/api-types.ts";
+import { randomId } from "../text/random-id.ts";
 import { recordOwnChange } from "../state/own-changes.ts";
 import { impersonation, token } from "../state/token.ts";
 import { notePasswordDemand, tokenHeader } from "./token-header.ts";
@@ -34,7 +38,8 @@ export type RequestOptions = {
   readonly body?: BodyInit;
   readonly json?: unknown;
   readonly timeoutMs?: number;
-  /** The `Idempotency-Key` of a write. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The `Idempotency-Key` of a write that the caller may repeat itself. Default: a new one, if the route takes it. */
   readonly onceKey?: string | undefined;
   /** Replaces this tab's token. Empty: none. */
   readonly secret?: string;
@@ -46,6 +51,9 @@ export type RequestOptions = {
 
 const TIMEOUT_MS = 15_000;
 const REASON_LENGTH_MAX = 500;
+/** The writes of the UI whose routes take an idempotency key. The others reject one. */
+const TAKES_KEY = /^\/(kv\?|kv\/txn|sessions)/;
+const UNKNOWN = "the change may or may not have been applied";
 const PENDING =
   "The change is pending, and not in effect yet: only this agent has it, and will sync it to the cluster later";
 
@@ -58,24 +66,29 @@ export function stateIndexOf(signal: AbortSignal): number {
 
 /** Sends a request with this tab's token to the agent that served the UI. @throws RequestError */
 export async function send(path: string, options: RequestOptions = {}): Promise<Response> {
-  const { method = "GET", signal, timeoutMs = TIMEOUT_MS } = options;
-  const isRead = method === "GET" || options.isRead === true;
+  const { signal, timeoutMs = TIMEOUT_MS } = options;
+  const isRead = !isWrite(options);
+  const onceKey = options.onceKey ?? (!isRead && TAKES_KEY.test(path) ? randomId() : undefined);
   const timeout = AbortSignal.timeout(timeoutMs);
   // Operators must see keys without a quorum, too. `max_age` has that effect already, and excludes `consistent`.
   const target =
     isRead && /^\/kv(?!.*[?&](max_age|consistent|dry_run)=)/.test(path) ? `${path}&consistent=false` : path;
-  const pending = fetchWithToken(target, options, signal === undefined ? timeout : AbortSignal.any([signal, timeout]));
+  const pending = fetchWithToken(
+    target,
+    { ...options, onceKey },
+    signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+  );
   if (!isRead) pending.finally(recordOwnChange).catch(() => undefined);
   const response = await pending.catch((cause: unknown) => {
     signal?.throwIfAborted();
-    const message = isRead ? "The agent is not responding" : "No response: the change may or may not have been applied";
+    const message = isRead ? "The agent is not responding" : `No response: ${UNKNOWN}`;
     throw new RequestError(
       "unreachable",
       `${message}${cause instanceof Error && cause.name === "TimeoutError" ? ` (timeout after ${timeoutMs / 1000} s)` : ""}`,
     );
   });
   if (signal !== undefined) stateIndexes.set(signal, Number(response.headers.get("X-Konsul-Index")));
-  if (!response.ok) throw await errorOf(response);
+  if (!response.ok) throw await errorOf(response, isRead);
   if (response.headers.has("X-Konsul-Pending")) throw new RequestError("pending", PENDING);
   return response;
 }
@@ -88,8 +101,12 @@ export async function requestJson<Body>(path: string, options: RequestOptions = 
     return parseExact(await response.text()) as Body;
   } catch {
     options.signal?.throwIfAborted();
-    throw new RequestError("unreachable", "The response was interrupted");
+    throw new RequestError("unreachable", `The response was interrupted${isWrite(options) ? `: ${UNKNOWN}` : ""}`);
   }
+}
+
+function isWrite({ method = "GET", isRead }: RequestOptions): boolean {
+  return method !== "GET" && isRead !== true;
 }
 
 async function fetchWithToken(path: string, options: RequestOptions, signal: AbortSignal): Promise<Response> {
@@ -99,6 +116,7 @@ async function fetchWithToken(path: string, options: RequestOptions, signal: Abo
   const headers = {
     // The agent accepts a POST with this header even if a proxy has changed `Host`.
     "X-Konsul-UI": "true",
+    ...options.headers,
     ...(impersonation.value === undefined ? {} : { "X-Konsul-As": impersonation.value.accessor }),
     ...(options.onceKey === undefined ? {} : { "Idempotency-Key": options.onceKey }),
     ...(json === undefined ? {} : { "Content-Type": "application/json" }),
@@ -112,12 +130,14 @@ async function fetchWithToken(path: string, options: RequestOptions, signal: Abo
   return hasDisplacedPassword ? fetchWith(await tokenHeader(secret)) : response;
 }
 
-async function errorOf(response: Response): Promise<RequestError> {
+async function errorOf(response: Response, isRead: boolean): Promise<RequestError> {
   const body = await errorBodyOf(response).catch(() => ({}));
   const fields: Partial<ErrorResponse> = typeof body === "object" && body !== null ? body : {};
   const { error = "internal", message = `The response has the status ${response.status}, and gives no reason` } =
     fields;
-  return new RequestError(error, message, { status: response.status, fields });
+  // Only the agent's own errors say whether a write was applied. A proxy's timeout does not.
+  const isUnknown = !isRead && response.status >= 500 && fields.error === undefined;
+  return new RequestError(error, isUnknown ? `${message}: ${UNKNOWN}` : message, { status: response.status, fields });
 }
 
 /** Consul's API, and some proxies, give the reason as plain text. */

@@ -4,6 +4,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { difference } from "../../base/line-diff.ts";
+import { isConflict, orReadBack } from "../api/read-back.ts";
 import { RequestError } from "../api/request.ts";
 import type { FormDraft } from "../state/form-drafts.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
@@ -47,15 +48,16 @@ export function AclForm<Draft>(options: AclFormOptions<Draft>): JSX.Element {
     const base = overwritten.current ?? draft;
     // A second write of a new object whose ID the server chooses would create another one.
     if (isNew && hasUnknownOutcome.current && isStored(await read())) return onSaved();
+    let stored: Draft | undefined;
     try {
-      await write(base);
+      await orReadBack(write(base), async () => {
+        stored = await read();
+        return isStored(stored);
+      });
     } catch (cause) {
       if (!(cause instanceof RequestError)) throw cause;
       hasUnknownOutcome.current ||= cause.code === "unreachable" || cause.status >= 500;
-      const isConflict = cause.code === "cas_conflict" || (cause.code === "not_found" && !isNew);
-      if (!isConflict) throw cause;
-      const stored = await read();
-      if (isStored(stored)) return onSaved();
+      if (!isConflict(cause) || (cause.code === "not_found" && isNew)) throw cause;
       if (!isNew) setConflict({ stored });
       const doubt = hasUnknownOutcome.current ? ". Your earlier attempt may have been applied" : "";
       throw new Error(`${conflictText(kind, isNew, stored !== undefined)}${doubt}`, { cause });

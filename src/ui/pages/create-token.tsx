@@ -1,7 +1,16 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
-import { createToken, deleteAclObject, previewRules, writePolicy, type Policy, type Token } from "../api/acl.ts";
+import {
+  createToken,
+  deleteAclObject,
+  previewRules,
+  readAclObject,
+  writePolicy,
+  type Policy,
+  type Token,
+} from "../api/acl.ts";
+import { orReadBack } from "../api/read-back.ts";
 import { RequestError } from "../api/request.ts";
 import { Command } from "../components/copy.tsx";
 import { to } from "../router.ts";
@@ -84,10 +93,14 @@ export function ownPolicyOf(token: Token, policies: readonly Policy[]): Policy |
 async function createWithPolicy(description: string, rules: readonly PrefixRule[], ttl: string): Promise<Created> {
   const suffix = crypto.getRandomValues(new Uint32Array(1))[0]?.toString(36) ?? "";
   const name = `${description.replaceAll(/[^\w.-]+/g, "-")}-${suffix}`;
-  const index = await writePolicy({ name, description: `For ${description}`, rules }, 0);
+  const read = async (): Promise<Policy | undefined> => readAclObject<Policy>("policies", name);
+  // The name is random, so a policy that has it is this one.
+  const exists = async (): Promise<boolean> => (await read()) !== undefined;
+  await orReadBack(writePolicy({ name, description: `For ${description}`, rules }, 0), exists);
+  const remove = async (): Promise<void> => deleteAclObject("policies", name, (await read())?.modify_index ?? 0);
   const secret = await createToken({ description, policies: [name], ttl }).catch(async (cause: unknown) => {
     const isRejected = cause instanceof RequestError && cause.status >= 400 && cause.status < 500;
-    if (isRejected) await deleteAclObject("policies", name, index).catch(() => undefined);
+    if (isRejected) await remove().catch(() => undefined);
     throw cause;
   });
   const { resource, prefix } = rules[0] ?? {};

@@ -19,7 +19,7 @@ interface BulkActionOptions {
   readonly final?: readonly Skipped[];
   /** Returns the keys that it left. Default: the undo from the entries that the run has retained. */
   readonly takeBack?: (run: Run) => Promise<readonly Skipped[]>;
-  /** Sentences that are shown if `takeBack` misses a write without a response. The default undo finds its outcome. */
+  /** Sentences that replace the Undo if `takeBack` would miss a write. The default undo finds out what it did. */
   readonly unknownNote?: string;
 }
 
@@ -70,12 +70,13 @@ export class BulkAction {
 
   #show(problem: string | undefined): void {
     const { run } = this;
-    const { verb, detail, open } = this.#options;
-    const text = `${verb} ${plural(run.keyCount, "key")}${detail?.(run) ?? ""}`;
-    const unknown = this.#unknownNote();
+    const { verb, detail, open, unknownNote } = this.#options;
+    const unknown = run.hasUnknown ? unknownNote : undefined;
+    const count = unknown === undefined ? plural(run.keyCount, "key") : "an unknown number of keys";
+    const text = `${verb} ${count}${detail?.(run) ?? ""}`;
     const noUndo = run.noUndo === undefined ? undefined : `${run.noUndo}.`;
     const note = [skippedText(run.skipped), unknown, noUndo].filter(Boolean).join(" ");
-    const hasWritesToUndo = unknown === undefined ? run.mayHaveWritten : run.indexes.length > 0;
+    const hasWritesToUndo = unknown === undefined && run.mayHaveWritten;
     if (this.#recorded !== undefined) removeAction(this.#recorded);
     const action =
       hasWritesToUndo && run.noUndo === undefined
@@ -102,13 +103,6 @@ export class BulkAction {
       throw isStopped ? new Error("The undo was stopped before its end. Repeat it to take back the rest") : cause;
     });
     const left = [...skipped, ...final.filter(({ key }) => this.run.applied.has(key))];
-    const unknown = this.#unknownNote();
-    const leftText = skippedText(left, "Not brought back");
-    if (unknown !== undefined) return `${leftText} ${unknown} Only the known writes were undone`.trim();
-    return left.length === 0 ? undefined : `${leftText} The rest was undone`;
-  }
-
-  #unknownNote(): string | undefined {
-    return this.run.hasUnknown ? this.#options.unknownNote : undefined;
+    return left.length === 0 ? undefined : `${skippedText(left, "Not brought back")} The rest was undone`;
   }
 }
