@@ -1278,7 +1278,7 @@ export interface InstanceSearch {
   }>;
   /** The number of all matches. */
   readonly count: number;
-  /** All services that have an instance with a matching address. */
+  /** All services that have an instance with a matching address, or with `words` any matching instance. */
   readonly services?: ReadonlyArray<string>;
 }
 
@@ -1992,6 +1992,13 @@ export interface Outages {
   }>;
   /** With `servers`: when the cluster had no leader for five seconds or more, newest first. */
   readonly no_leader?: ReadonlyArray<{
+    /** Its start; null: unknown, such as before the oldest retained change. */
+    readonly from: string | null;
+    /** Its end; null: it is ongoing. */
+    readonly to: string | null;
+  }>;
+  /** With `servers`, if there are any: times without a write that no server witnessed, as when all were down. The list is then not complete. */
+  readonly gaps?: ReadonlyArray<{
     /** Its start; null: unknown, such as before the oldest retained change. */
     readonly from: string | null;
     /** Its end; null: it is ongoing. */
@@ -2738,6 +2745,8 @@ export interface Session {
   readonly id: string;
   /** The name that the client gave it. */
   readonly name: string;
+  /** The node that it is bound to, if Consul's API created it. */
+  readonly node?: string;
   /** It expires unless renewed within this duration; null: never. */
   readonly ttl: string | null;
   /** What happens to its locked keys when it ends. */

@@ -48,6 +48,15 @@ test("a time in which all servers were down is a gap, and a failure in it has no
   expect(kindsAt(servers, Date.now()).map(([id]) => id)).toEqual(["node-0", "node-1"]);
   expect(servers.map(({ day }) => day[0][1] < inOutage)).toEqual([true, true, true]);
   expect((await outagesAt(alone)).servers).toContainEqual({ server: "node-2", from: null, to: null });
+  const { gaps, is_complete: isComplete } = await untilBody(
+    alone,
+    "GET /changes?outages&since=1h",
+    (body) => body.gaps,
+  );
+  expect(gaps.map(({ from, to }) => Date.parse(from) < inOutage && inOutage < Date.parse(to))).toEqual([true]);
+  expect(isComplete).toBe(false);
+  const after = new Date(Date.parse(gaps[0].to) + 1).toISOString();
+  expect((await alone.call(`GET /changes?outages&since=${after}`)).body.gaps).toBeUndefined();
 });
 
 test("an ordinary election after a time without writes leaves no gap", async () => {
@@ -59,6 +68,7 @@ test("an ordinary election after a time without writes leaves no gap", async () 
   await goneItemAt(followers[0], id);
   const { servers } = await untilBody(followers[0], "GET /cluster/servers", (body) => !body.partial);
   expect(kindsAt(servers, quiet)).toHaveLength(3);
+  expect((await outagesAt(followers[0])).gaps).toBeUndefined();
 });
 
 test("a rolling restart after a time without writes leaves no gap", async () => {

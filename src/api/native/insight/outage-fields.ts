@@ -66,12 +66,14 @@ export async function outageFields(
       ...(isExplained ? await changeFields(context, caller, outage, starts) : {}),
     });
   }
+  const seesServers = service === undefined && CLUSTER_READ().every((need) => caller.may(need));
+  const gaps = seesServers ? await gapsIn(context, query) : [];
   return {
     outages: rows
       .slice(0, limit)
       .map((row) => ({ ...row, service: caller.gate.service(row.service), ...periodFields(row) })),
     incidents,
-    ...(service === undefined && CLUSTER_READ().every((need) => caller.may(need))
+    ...(seesServers
       ? serverFields(
           context,
           servers,
@@ -79,7 +81,8 @@ export async function outageFields(
           limit,
         )
       : {}),
-    is_complete: isComplete && Math.max(rows.length, wanted.length) <= limit,
+    ...(gaps.length > 0 && { gaps }),
+    is_complete: isComplete && gaps.length === 0 && Math.max(rows.length, wanted.length) <= limit,
   };
 }
 
@@ -95,6 +98,20 @@ export async function serviceChangeFields(
   historyOf(context);
   const found = await changesIn(context, caller, { ...range, names: [service], ofTeams: [service], withOthers: false });
   return { changes: found?.changes ?? [], is_complete: found?.isTruncated === false };
+}
+
+/** The past times in the query's range about which nothing is known. A gap lies between two indexes. */
+async function gapsIn(context: ServerContext, query: Query): Promise<readonly Pick<Incident, "from" | "to">[]> {
+  const since = timeParameter(context, query, "since");
+  const until = timeParameter(context, query, "until");
+  const found: Pick<Incident, "from" | "to">[] = [];
+  for (const gap of context.insight.unlogged.gaps().filter(({ to }) => to !== Infinity)) {
+    const index = (await context.history?.indexAt(Math.floor((gap.from + gap.to) / 2)))?.index ?? 0;
+    const isAfterStart = since?.kind === "time" ? gap.to > since.timeMs : index >= (since?.index ?? 0);
+    const isBeforeEnd = until?.kind === "time" ? gap.from < until.timeMs : index < (until?.index ?? Infinity);
+    if (isAfterStart && isBeforeEnd) found.push(periodFields(gap));
+  }
+  return found;
 }
 
 /** A server that has left the cluster is named by its node. */

@@ -23,18 +23,27 @@ const KIND_OF: ReadonlyMap<number, string> = new Map([
   [RECORDED_TABLES.settings, "cluster"],
 ]);
 
+const BOTH = ["kv", "service"] as const;
+const RESOURCES_OF = new Map<string | undefined, readonly (typeof BOTH)[number][]>([
+  ["keys", ["kv"]],
+  ["services", ["service"]],
+]);
+
 /**
- * The number of changes by kind and ten-minute period, since a time in ms. A client that cannot read all keys and
- * services gets no counts.
+ * The number of changes by kind and ten-minute period, since a time in ms. Keys and services are counted for a client
+ * that can read all of them, and the other kinds for one that can read both.
  */
 export async function countFields(context: ServerContext, caller: Caller, since: number): Promise<Counts> {
   await caller.demand([]);
   const { begun } = await historyOf(context).state();
-  const mayCount = (["kv", "service"] as const).every((resource) =>
-    caller.may({ resource, capability: "read", scope: { prefix: "" } }),
-  );
+  const mayCount = (kind: string | undefined): boolean =>
+    (RESOURCES_OF.get(kind) ?? BOTH).every((resource) =>
+      caller.may({ resource, capability: "read", scope: { prefix: "" } }),
+    );
+  const counted = new Set([...KIND_OF.values(), undefined].filter(mayCount));
   const counts = new Map<string, number>();
-  for (const { at, table, count } of mayCount ? await historyOf(context).changeCounts(since) : []) {
+  for (const { at, table, count } of counted.size > 0 ? await historyOf(context).changeCounts(since) : []) {
+    if (!counted.has(KIND_OF.get(table))) continue;
     const key = `${at} ${KIND_OF.get(table) ?? ""}`;
     counts.set(key, (counts.get(key) ?? 0) + count);
   }

@@ -163,6 +163,7 @@ function fields(
   return {
     id,
     name: row.name,
+    ...(row.binding && { node: row.binding.node }),
     ttl: row.ttlMs === 0 ? null : formatDuration(row.ttlMs),
     behavior: row.behavior,
     lock_delay: formatDuration(row.lockDelayMs),

@@ -225,5 +225,9 @@ export const OUTAGES = model("Outages", "with `outages`: the periods in which se
     object("a period", { from: PERIOD_FIELDS.from, to: PERIOD_FIELDS.to }),
     "with `servers`: when the cluster had no leader for five seconds or more, newest first",
   ),
+  "gaps?": array(
+    object("a period", { from: PERIOD_FIELDS.from, to: PERIOD_FIELDS.to }),
+    "with `servers`, if there are any: times without a write that no server witnessed, as when all were down. The list is then not complete",
+  ),
   is_complete: IS_COMPLETE,
 });

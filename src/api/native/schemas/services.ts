@@ -168,5 +168,8 @@ export const INSTANCE_SEARCH = model("InstanceSearch", "the matches", {
     "the first 50, exact matches first",
   ),
   count: integer("the number of all matches"),
-  "services?": array(SERVICE_NAME, "all services that have an instance with a matching address"),
+  "services?": array(
+    SERVICE_NAME,
+    "all services that have an instance with a matching address, or with `words` any matching instance",
+  ),
 });

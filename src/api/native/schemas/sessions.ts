@@ -5,6 +5,7 @@ const ID = string("the ID of the session");
 export const SESSION = model("Session", "a session", {
   id: ID,
   name: string("the name that the client gave it"),
+  "node?": string("the node that it is bound to, if Consul's API created it"),
   ttl: nullable(string("it expires unless renewed within this duration; null: never")),
   behavior: choice(["release", "delete"], "what happens to its locked keys when it ends"),
   lock_delay: string("how long its locks cannot be acquired after it ends"),
