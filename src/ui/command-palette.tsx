@@ -1,5 +1,6 @@
 import type { JSX, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { idWord } from "../base/instance-filter.ts";
 import { plural } from "../base/quantity-text.ts";
 import { findInstances, type FoundInstances } from "./api/find-instances.ts";
 import { readServices, type Service } from "./api/services.ts";
@@ -7,7 +8,6 @@ import { excerptsOf, readRows, type Found, type KeyRow } from "./api/keys.ts";
 import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
 import { Secret } from "./components/secret.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
-import { idWord } from "./pages/service-filter.ts";
 import { go, to } from "./router.ts";
 import { omittedOf } from "./state/permissions.ts";
 import { isPaletteOpen, takeBufferedKeys } from "./state/command-palette.ts";
@@ -269,7 +269,7 @@ interface AllHits extends Pick<HitsOptions, "groups" | "isComplete"> {
 function useHits(searchText: string): AllHits {
   const words = searchText.toLowerCase().split(/\s+/).filter(Boolean);
   const hasQuery = words.length > 0;
-  const serviceList = useLive({ name: "services ", kind: "services", load: async (abort) => readServices([], abort) });
+  const serviceList = useLive({ name: "services", kind: "services", load: readServices });
   const machineList = useLive({ name: "machines", kind: "cluster", load: readMachines });
   const instanceSearch = useLive({
     name: `find ${searchText}`,

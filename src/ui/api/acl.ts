@@ -9,28 +9,35 @@ export type Policy = Api.Policy;
 export type Rule = Omit<Policy["rules"][number], "resource"> & { readonly resource: string };
 export type Explanation = Api.Explanation & { readonly capability: string };
 
+/** The accessor ID of the token that requests without one have. */
+export const ANONYMOUS = "anonymous";
+
+/** The anonymous token always exists, but the API lists it only after its first change. */
+const UNCHANGED_ANONYMOUS: Token = {
+  accessor_id: ANONYMOUS,
+  description: "",
+  expires_at: null,
+  created_at: null,
+  auth_method: null,
+  subject: null,
+  modify_index: 0,
+  ...NO_GRANTS,
+};
+
 /** Who logged in, or else the token's description, or else the start of its accessor ID. */
 export function nameOf({ accessor_id: id, description, subject }: Token): string {
-  return [subject ?? "", description].find((name) => name !== "") ?? id.slice(0, 8);
+  return [subject ?? "", description].find((name) => name !== "") ?? (id === ANONYMOUS ? id : id.slice(0, 8));
 }
 
 export async function readTokens(signal: AbortSignal): Promise<readonly Token[]> {
-  return (await requestJson<Api.TokenList>("/acl/tokens", { signal })).tokens;
+  const { tokens } = await requestJson<Api.TokenList>("/acl/tokens", { signal });
+  return tokens.some(({ accessor_id: id }) => id === ANONYMOUS) ? tokens : [...tokens, UNCHANGED_ANONYMOUS];
 }
 
 /** This tab's token. @throws RequestError `conflict` if ACLs are disabled */
 export async function readOwnToken(signal: AbortSignal): Promise<Token> {
   const own = await requestJson<Api.Token | Api.AnonymousToken>("/acl/tokens/self", { signal });
-  return {
-    description: "",
-    expires_at: null,
-    created_at: null,
-    auth_method: null,
-    subject: null,
-    modify_index: 0,
-    ...NO_GRANTS,
-    ...own,
-  };
+  return { ...UNCHANGED_ANONYMOUS, ...own };
 }
 
 export interface TokenChange extends Partial<Grants> {
@@ -95,13 +102,20 @@ export async function readPolicies(signal: AbortSignal): Promise<readonly Policy
   return (await requestJson<Api.PolicyList>("/acl/policies", { signal })).policies;
 }
 
-/** For each capability, which rule decides it and where that comes from, as far as this tab's token may know. */
+/**
+ * For each capability, which rule decides it and where that comes from, as far as this tab's token may know. A name is
+ * also asked about as a prefix, where a `deny` for any longer name counts. An empty one stands for all names.
+ */
 export async function explainPermissions(of: PermissionQuery, signal: AbortSignal): Promise<readonly Explanation[]> {
   const { resource, name, accessor } = of;
-  const explain = async (capability: string): Promise<Explanation> => {
-    const query = { permission: `${resource}:${capability}`, name: name === "" ? undefined : name, accessor };
+  const explain = async (capability: string, prefix?: true): Promise<Explanation> => {
+    const query = { permission: `${resource}:${capability}`, name: name === "" ? undefined : name, prefix, accessor };
     return { capability, ...(await requestJson<Api.Explanation>(withQuery("/acl/explain", query), { signal })) };
   };
   const { may = {} } = await readPermissions(of, signal);
-  return Promise.all(Object.keys(may).map(explain));
+  const explainBoth = async (capability: string): Promise<readonly Explanation[]> => {
+    const first = await explain(capability);
+    return first.prefix || name === "" ? [first] : [first, await explain(capability, true)];
+  };
+  return (await Promise.all(Object.keys(may).map(explainBoth))).flat();
 }

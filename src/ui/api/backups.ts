@@ -12,8 +12,19 @@ export async function readBackups(signal: AbortSignal): Promise<readonly Backup[
 /** A backup can be large, and the cluster busy. */
 const TIMEOUT_MS = 3_600_000;
 
-export async function takeBackup(signal: AbortSignal): Promise<Blob> {
-  return (await send("/snapshot", { timeoutMs: TIMEOUT_MS, signal })).blob();
+interface TakenBackup {
+  readonly file: Blob;
+  readonly index: number;
+}
+
+/** The cluster counts it as a backup only after `recordBackup`, as the download may be cancelled. */
+export async function takeBackup(signal: AbortSignal): Promise<TakenBackup> {
+  const response = await send("/snapshot", { timeoutMs: TIMEOUT_MS, signal, headers: { "X-Konsul-Record": "false" } });
+  return { file: await response.blob(), index: Number(response.headers.get("X-Konsul-Index")) };
+}
+
+export async function recordBackup({ file, index }: TakenBackup): Promise<void> {
+  await send("/snapshot/saved", { method: "POST", json: { index, size_bytes: file.size } });
 }
 
 /** Validates the backup on the server without restoring it. @throws RequestError if it is damaged */

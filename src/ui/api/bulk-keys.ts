@@ -35,9 +35,12 @@ async function revertPage(request: SenderRequest): Promise<SenderReply> {
   if (plan.status >= 300) return plan;
   if (token.peek() !== secret) throw new NotApplied("The login has ended");
   const reply = await exchange(request);
-  const countOf = (one: SenderReply): number => bodyOf<PrefixReverted>(one).reverted ?? 0;
   if (reply.status < 300 && countOf(reply) < countOf(plan)) request.onRepeat?.({}, true);
   return reply;
+}
+
+function countOf(reply: SenderReply): number {
+  return bodyOf<PrefixReverted>(reply).reverted ?? 0;
 }
 
 async function exchange({ method, path, body, onceKey }: SenderRequest): Promise<SenderReply> {

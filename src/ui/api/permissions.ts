@@ -4,8 +4,10 @@ import { requestJson, withQuery } from "./request.ts";
 
 export type Permissions = Api.Permissions;
 
+export type Resource = Api.Policy["rules"][number]["resource"];
+
 export interface PermissionQuery {
-  readonly resource: "kv" | "service" | "session" | "cluster" | "acl";
+  readonly resource: Resource;
   readonly name: string;
   /** Another token than this tab's. */
   readonly accessor?: string;

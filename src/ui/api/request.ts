@@ -168,6 +168,11 @@ export function errorMessage(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }
 
+/** Whether the same request would get the same error, until something changes. */
+export function isRejection(error: unknown): boolean {
+  return error instanceof RequestError && error.status >= 400 && error.status < 500 && error.status !== 429;
+}
+
 /** The agent responds to the UI with 403. A proxy may respond with 401. */
 export function isDenial(error: unknown): boolean {
   return error instanceof RequestError && (error.status === 401 || error.status === 403);

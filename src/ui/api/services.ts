@@ -19,16 +19,9 @@ export function isUsable({ status }: Pick<Instance, "status">): boolean {
   return status === "passing" || status === "warning";
 }
 
-/** All services, counting only the instances that have each `NAME:VALUE` of `meta`. */
-export async function readServices(meta: readonly string[], signal: AbortSignal): Promise<readonly Service[]> {
-  return (
-    await requestJson<{ readonly services: readonly Service[] }>(
-      withQuery("/services/", { detail: true, meta, readable: true, ...maxAge() }),
-      {
-        signal,
-      },
-    )
-  ).services;
+export async function readServices(signal: AbortSignal): Promise<readonly Service[]> {
+  const path = withQuery("/services/", { detail: true, readable: true, ...maxAge() });
+  return (await requestJson<{ readonly services: readonly Service[] }>(path, { signal })).services;
 }
 
 /** Starts an instance's maintenance with a reason, or ends it without one. */

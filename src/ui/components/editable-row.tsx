@@ -20,7 +20,8 @@ export interface EditableRowOptions {
   readonly warning: ComponentChildren;
   /** The policy or role of the row, which cannot be deleted while it is in use. */
   readonly bindable?: Bindable;
-  readonly onDelete: () => Promise<void>;
+  /** Undefined: it is built in. */
+  readonly onDelete: (() => Promise<void>) | undefined;
 }
 
 /** A table row with Edit and Delete, whose dialogs open below it. */
@@ -31,7 +32,7 @@ export function EditableRow(options: EditableRowOptions): JSX.Element {
   const confirmation = (onClose: () => void): JSX.Element => (
     <ConfirmDialog
       confirmLabel="Delete"
-      onConfirm={async () => onDelete().then(() => `Deleted ${label}`)}
+      onConfirm={async () => onDelete?.().then(() => `Deleted ${label}`)}
       onClose={onClose}
     >
       {warning}
@@ -59,6 +60,7 @@ export function EditableRow(options: EditableRowOptions): JSX.Element {
             <button
               type="button"
               class="text-button"
+              hidden={onDelete === undefined}
               aria-label={`Delete ${label}`}
               onClick={() => dialog.open(deletion)}
             >

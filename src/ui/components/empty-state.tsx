@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { isDenial, RequestError } from "../api/request.ts";
-import { to } from "../router.ts";
+import { isDenial, isRejection, RequestError } from "../api/request.ts";
+import { page, query, to } from "../router.ts";
 
 /** Shown instead of an empty list, with the next step. */
 export function EmptyState({
@@ -19,6 +19,12 @@ export function EmptyState({
   );
 }
 
+/** The key, prefix or service that the page is about, as "Check permissions" takes it. */
+function subjectOfPage(): Readonly<Record<string, string | undefined>> {
+  const resource = { key: "kv", kv: "kv", service: "service" }[page.value];
+  return resource === undefined ? {} : { resource, name: query.value.get("name") ?? query.value.get("prefix") ?? "" };
+}
+
 const LOADING_DELAY_MS = 300;
 
 /** Shown instead of missing data: nothing at first, then "Loading", or the error. */
@@ -32,7 +38,7 @@ export function Placeholder({ error }: { readonly error: Error | undefined }): J
     return (
       <EmptyState title="Permission denied">
         <p>
-          {error.message}. <a href={to("access")}>View your permissions</a>
+          {error.message}. <a href={to("access", subjectOfPage())}>View your permissions</a>
         </p>
       </EmptyState>
     );
@@ -47,7 +53,9 @@ export function Placeholder({ error }: { readonly error: Error | undefined }): J
   if (error !== undefined) {
     return (
       <EmptyState title="Failed to load">
-        <p>{error.message}. Retrying.</p>
+        <p>
+          {error.message}.{!isRejection(error) && " Retrying."}
+        </p>
       </EmptyState>
     );
   }

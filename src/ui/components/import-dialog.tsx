@@ -3,8 +3,9 @@ import { useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
+import { jsonObjects } from "../../bulk/json-values.ts";
 import { asShown, importSteps } from "../../bulk/plan.ts";
-import { readEntries } from "../../bulk/read-entry.ts";
+import { isNativeLine, readEntries } from "../../bulk/read-entry.ts";
 import { Run, type Effect, type Step } from "../../bulk/run.ts";
 import { sender, readKeys } from "../api/bulk-keys.ts";
 import { BulkAction } from "../state/bulk-action.ts";
@@ -49,6 +50,11 @@ async function planImport(
   onStart: () => void,
 ): Promise<Plan> {
   const bytes = new Uint8Array(await file.arrayBuffer());
+  for await (const object of jsonObjects(isConsul ? [bytes] : [], file.name))
+    if (isNativeLine(object))
+      throw new Error(
+        `Line ${object.line} of ${file.name} has the format of Konsul's export, whose values are not base64`,
+      );
   const steps = (run: Run): AsyncGenerator<Step> =>
     importSteps(readEntries([bytes], { file: file.name, isConsul }), run);
   // The first effect on each key.
@@ -62,6 +68,7 @@ async function planImport(
   const sentences = [
     `${file.name} adds ${plural(created, "key")} and changes ${changed}.`,
     `${unchanged} ${unchanged === 1 ? "is" : "are"} unchanged.`,
+    isConsul ? "Every value is decoded from base64." : "",
     namesText("Changes", keysWith("changed"), prefix),
     namesText("Adds", keysWith("created"), prefix),
     skippedText(plan.skipped),

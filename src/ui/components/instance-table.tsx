@@ -37,7 +37,7 @@ interface InstanceTableOptions {
   readonly title: string;
   readonly instances: readonly NamedInstance[];
   /** Selects the instances that are listed. Missing: all. */
-  readonly filter?: (instance: Instance) => boolean;
+  readonly filter?: (instance: NamedInstance) => boolean;
   /** The machine of all instances. Missing: they are those of one service. */
   readonly machine?: string;
   /** With `machine`: the services that have no usable instance on another node. */

@@ -96,6 +96,17 @@ export function NoLeaderItem({ of }: { readonly of: Pick<Outage, "from" | "to"> 
   );
 }
 
+export function GapItem({ of }: { readonly of: Pick<Outage, "from" | "to"> }): JSX.Element {
+  return (
+    <li class="with-icon">
+      <StatusIcon of="unknown" />
+      <b>Nothing is known about this time</b>
+      <Period {...of} />
+      <p>Nothing was written, and the cluster was down or had no leader at its end.</p>
+    </li>
+  );
+}
+
 function Period({ from, to }: Pick<Outage, "from" | "to">): JSX.Element {
   const start = from === null ? "an unknown time" : <Time of={Date.parse(from)} hasSeconds />;
   return (

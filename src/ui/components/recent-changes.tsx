@@ -96,6 +96,11 @@ function KeyRow({ changed, since, isTruncated = false, isDuring = false }: KeyRo
         </small>
       </div>
       {!isDuring && hasUndo(changed) && button}
+      {!isDuring && !hasUndo(changed) && (
+        <a class="link" href={to("key", { name: key })} aria-label={`Versions of ${key}`}>
+          Versions
+        </a>
+      )}
       {diff !== undefined && <Diff change={change} lines={diff} />}
       {dialog}
     </div>

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import { authorOf } from "../api/cluster.ts";
 import { readKey, replaceValue, revertKey, type Key, type Version } from "../api/keys.ts";
+import { RequestError } from "../api/request.ts";
 import { go, to } from "../router.ts";
 import { recordKeyAction } from "../state/undo.ts";
 import { useLive } from "../state/live.ts";
@@ -36,13 +37,7 @@ export function VersionView({ name, version, index, latest, mayWrite }: VersionV
   /** The key as it was when the user opened this version. */
   const [seen] = useState(latest);
   const { error: failure, run } = useAttempt();
-  if (error !== undefined && version?.erased === true && version.now === "")
-    return (
-      <EmptyState
-        title={version.dropped === true ? "This version was dropped from the history" : "This version was erased"}
-      />
-    );
-  if (old === undefined) return <Placeholder error={error} />;
+  if (old === undefined || (error !== undefined && isErased(version))) return <NoValue {...{ version, error }} />;
   const [then, now, before] = [old.value, latest?.value ?? "", seen?.value ?? ""];
   const finish = (write: () => Promise<number>): void =>
     run(async () => {
@@ -95,6 +90,29 @@ export function VersionView({ name, version, index, latest, mayWrite }: VersionV
       <VersionDiff {...{ old, latest, isIdentical }} />
     </>
   );
+}
+
+function isErased(version: Version | undefined): boolean {
+  return version?.erased === true && version.now === "";
+}
+
+function NoValue({
+  version,
+  error,
+}: Pick<VersionViewOptions, "version"> & { readonly error: Error | undefined }): JSX.Element {
+  if (error !== undefined && isErased(version))
+    return (
+      <EmptyState
+        title={version?.dropped === true ? "This version was dropped from the history" : "This version was erased"}
+      />
+    );
+  if (error instanceof RequestError && error.status === 404)
+    return (
+      <EmptyState
+        title={version?.kind === "delete" ? "The key was deleted in this version" : "The key did not exist then"}
+      />
+    );
+  return <Placeholder error={error} />;
 }
 
 /** Another client's change, made while the user was viewing an old version. */

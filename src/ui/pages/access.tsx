@@ -7,6 +7,7 @@ import { query, to } from "../router.ts";
 import { usePolicies } from "../state/access.ts";
 import { token } from "../state/token.ts";
 import { AuthMethods } from "./auth-methods.tsx";
+import { OwnPermissions } from "./own-permissions.tsx";
 import { PermissionCheck } from "./permission-check.tsx";
 import { Policies } from "./policies.tsx";
 import { Roles } from "./roles.tsx";
@@ -53,6 +54,7 @@ function Views({ own }: { readonly own: Token }): JSX.Element {
   if (isDenial(policies.error)) {
     return (
       <>
+        <OwnPermissions own={own} />
         <PermissionCheck isAdmin={false} />
         <EmptyState title="Your token may not list tokens">
           <p>

@@ -1,8 +1,9 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { sizeText } from "../../base/quantity-text.ts";
-import { checkBackup, readBackups, takeBackup, type Backup } from "../api/backups.ts";
+import { checkBackup, readBackups, recordBackup, takeBackup, type Backup } from "../api/backups.ts";
 import { mayDo } from "../api/permissions.ts";
+import { errorMessage } from "../api/request.ts";
 import { Placeholder } from "../components/empty-state.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
 import { useDialog } from "../components/use-dialog.tsx";
@@ -41,7 +42,11 @@ function BackupsPage({ mayList }: { readonly mayList: boolean }): JSX.Element {
   };
   const save = async (cancelled: AbortSignal): Promise<void> => {
     const day = new Date().toISOString().slice(0, 16).replace(":", "");
-    download(await takeBackup(cancelled), `konsul-${attention.value?.cluster ?? ""}-${day}.backup`);
+    const backup = await takeBackup(cancelled);
+    download(backup.file, `konsul-${attention.value?.cluster ?? ""}-${day}.backup`);
+    await recordBackup(backup).catch((cause: unknown) => {
+      throw new Error(`The backup is downloaded, but the cluster may not have recorded it. ${errorMessage(cause)}`);
+    });
     reload();
   };
   const last = data?.[0];

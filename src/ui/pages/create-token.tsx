@@ -21,20 +21,21 @@ import { useLive } from "../state/live.ts";
 import { describeRules } from "../text/rules.ts";
 
 const LEVELS = [
-  { label: "read", kv: ["read", "list"], service: ["read"] },
-  { label: "read and write", kv: ["read", "list", "write"], service: ["read", "register"] },
+  { label: "read", kv: ["read", "list"], service: ["read"], health: ["read"] },
+  { label: "read and write", kv: ["read", "list", "write"], service: ["read", "register"], health: ["read", "write"] },
   {
     label: "read, write and delete",
     kv: ["read", "list", "write", "delete"],
     service: ["read", "register", "deregister"],
+    health: ["read", "write"],
   },
 ] as const;
 
 const SCOPES = [
-  { label: "keys with a prefix", resource: "kv", isAll: false },
-  { label: "all keys", resource: "kv", isAll: true },
-  { label: "services with a prefix", resource: "service", isAll: false },
-  { label: "all services", resource: "service", isAll: true },
+  { label: "keys with a prefix", resources: ["kv"], isAll: false },
+  { label: "all keys", resources: ["kv"], isAll: true },
+  { label: "services with a prefix", resources: ["service", "health"], isAll: false },
+  { label: "all services", resources: ["service", "health"], isAll: true },
 ] as const;
 
 const TTLS = [
@@ -70,11 +71,9 @@ interface PrefixRule {
 /** Undefined while a prefix is missing: an empty prefix matches every name, which must be an explicit choice. */
 function rulesOf(grants: readonly Grant[]): readonly PrefixRule[] | undefined {
   if (grants.some(({ scope, prefix }) => !scope.isAll && prefix.trim() === "")) return undefined;
-  return grants.map(({ level, scope: { resource, isAll }, prefix }) => ({
-    resource,
-    prefix: isAll ? "" : prefix.trim(),
-    capabilities: level[resource],
-  }));
+  return grants.flatMap(({ level, scope: { resources, isAll }, prefix }) =>
+    resources.map((resource) => ({ resource, prefix: isAll ? "" : prefix.trim(), capabilities: level[resource] })),
+  );
 }
 
 interface Created {

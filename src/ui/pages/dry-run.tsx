@@ -26,7 +26,7 @@ export function DryRun({ method }: { readonly method: AuthMethod }): JSX.Element
     setOutcome("busy");
     const text = input.trim();
     try {
-      const given = text.startsWith("{") ? { claims: parseJsonObject(text, "The claims") } : { bearer_token: text };
+      const given = isClaims(text) ? { claims: parseJsonObject(text, "The claims") } : { bearer_token: text };
       setOutcome(await dryRunLogin(method.name, given));
     } catch (cause) {
       setOutcome(new Error(errorMessage(cause)));
@@ -56,14 +56,18 @@ export function DryRun({ method }: { readonly method: AuthMethod }): JSX.Element
         ) : outcome instanceof Error ? (
           <p class="answer red">{outcome.message}.</p>
         ) : (
-          outcome !== undefined && <Result result={outcome} />
+          outcome !== undefined && <Result result={outcome} isVerified={!isClaims(input)} />
         )}
       </div>
     </section>
   );
 }
 
-function Result({ result }: { readonly result: DryRunResult }): JSX.Element {
+function isClaims(input: string): boolean {
+  return input.trim().startsWith("{");
+}
+
+function Result({ result, isVerified }: { readonly result: DryRunResult; readonly isVerified: boolean }): JSX.Element {
   const { allowed, problem, subject, grants, rules, fields, claims } = result;
   return (
     <>
@@ -76,6 +80,9 @@ function Result({ result }: { readonly result: DryRunResult }): JSX.Element {
           <StatusIcon of="critical" />
           <b>The login would be denied.</b> {problem !== null && `${problem}.`}
         </p>
+      )}
+      {!isVerified && (
+        <p>These claims were taken as verified. Paste a JWT to check its signature, issuer, audience and expiry too.</p>
       )}
       {rules.length > 0 && <RuleResults rules={rules} />}
       <div class="token-preview">

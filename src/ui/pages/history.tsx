@@ -15,7 +15,7 @@ import { RequestError } from "../api/request.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
-import { NoLeaderItem, OutageItem, outageKey, ServerOutageItem } from "../components/outages.tsx";
+import { GapItem, NoLeaderItem, OutageItem, outageKey, ServerOutageItem } from "../components/outages.tsx";
 import { ValueDiff } from "../components/value-diff.tsx";
 import { width } from "../components/virtual-list.ts";
 import { filterText, query, updateQuery, to } from "../router.ts";
@@ -101,6 +101,7 @@ function Outages(span: TimeRange): JSX.Element | null {
       order: one.to === null ? "now!" : (one.from ?? one.to),
       item: <NoLeaderItem key={one.from} of={one} />,
     })),
+    ...(data.gaps ?? []).map((one) => ({ order: one.from ?? "", item: <GapItem key={`gap ${one.from}`} of={one} /> })),
     ...data.incidents.map((one, position) => ({
       order: one.from ?? "",
       item: <OutageItem key={outageKey(one)} of={one} position={position} />,

@@ -1,14 +1,13 @@
 import type { JSX } from "preact";
 import { sizeText, plural } from "../../base/quantity-text.ts";
 import { authorOf } from "../api/cluster.ts";
-import { deleteKey, readKey, type Key, type Version } from "../api/keys.ts";
+import { readKey, type Key, type Version } from "../api/keys.ts";
 import { RequestError } from "../api/request.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import { Copy } from "../components/copy.tsx";
 import { useDialog, type Dialog } from "../components/use-dialog.tsx";
 import { KeyEditor } from "../components/key-editor.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
-import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
 import { TextReader } from "../components/text-editor.tsx";
 import { Breadcrumbs, Tree } from "../components/tree.tsx";
@@ -16,8 +15,7 @@ import { VersionList, useVersions } from "../components/versions.tsx";
 import { lazy } from "../components/lazy.tsx";
 import { TtlDialog, MoveDialog } from "./keys-header.tsx";
 import { query, to } from "../router.ts";
-import { recordKeyAction } from "../state/undo.ts";
-import { draftOf, drafts, discardDraft, saveDraft } from "../state/drafts.ts";
+import { draftOf, drafts, saveDraft } from "../state/drafts.ts";
 import { timeOf } from "../state/index-times.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
@@ -27,6 +25,7 @@ import { GroupedNumber } from "../text/numbers.tsx";
 import { at as timeText, changeTime, duration } from "../text/times.tsx";
 
 const BinaryValue = lazy(async () => (await import("../components/binary-value.tsx")).BinaryValue);
+const KeyDeletion = lazy(async () => (await import("../components/key-deletion.tsx")).KeyDeletion, true);
 const VersionView = lazy(async () => (await import("../components/version-view.tsx")).VersionView);
 
 function prefixOf(name: string): string {
@@ -102,28 +101,6 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
         </div>
       )}
     </div>
-  );
-}
-
-interface DeletionOptions {
-  readonly found: Key;
-  readonly onClose: () => void;
-}
-
-function Deletion({ found: { key: name, modify_index: cas, session }, onClose }: DeletionOptions): JSX.Element {
-  return (
-    <ConfirmDialog
-      confirmLabel="Delete"
-      onConfirm={async () => {
-        const index = await deleteKey(name, cas);
-        discardDraft(name);
-        return recordKeyAction("Deleted", { name, index, isDeleted: true });
-      }}
-      onClose={onClose}
-    >
-      Delete this key?{" "}
-      {session === "" ? "You can restore it while history retains it." : "That ends its lock for good."}
-    </ConfirmDialog>
   );
 }
 
@@ -209,7 +186,7 @@ function Actions({ found, permissions, open }: ActionsOptions): JSX.Element {
         </button>
       )}
       {mayDo(permissions, "delete") && (
-        <button type="button" onClick={() => open((onClose) => <Deletion {...{ found, onClose }} />)}>
+        <button type="button" onClick={() => open((onClose) => <KeyDeletion {...{ found, onClose }} />)}>
           Delete…
         </button>
       )}

@@ -1,16 +1,11 @@
 import type { FunctionComponent, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { shellWord } from "../../base/shell-word.ts";
 import { searchKeys, type Found } from "../api/keys.ts";
-import { allowedSubprefix, mayDo, type Permissions } from "../api/permissions.ts";
-import { Command } from "../components/copy.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
-import { ImportButton } from "../components/import-export.tsx";
 import { AllKeys, FoundKeys, KeyListHeader, totalOf, useRows, type KeyFilterOptions } from "../components/key-list.tsx";
 import { lazy } from "../components/lazy.tsx";
 import { Tree } from "../components/tree.tsx";
-import { useDialog } from "../components/use-dialog.tsx";
 import { filterText, query, to, updateQuery } from "../router.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useFullSearch } from "../state/full-search.ts";
@@ -20,6 +15,7 @@ import { selectedKeys } from "../state/selected-keys.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
 import { KeysHeader } from "./keys-header.tsx";
 
+const NoKey = lazy(async () => (await import("./no-key.tsx")).NoKey, true);
 const Selection = lazy(async () => (await import("../components/selection.tsx")).Selection, true);
 
 /** The view for each value of the `status` filter. */
@@ -134,32 +130,6 @@ function List({ prefix, total }: { readonly prefix: string; readonly total: numb
     <>
       <KeyListHeader listed={prefix} />
       <AllKeys key={prefix} prefix={prefix} total={total} />
-    </>
-  );
-}
-
-function NoKey({ permissions }: { readonly permissions: Permissions | undefined }): JSX.Element {
-  const dialog = useDialog();
-  // Keys may exist under prefixes that the token cannot read.
-  const [readable, writable] = [permissions?.may?.["read"]?.below?.[0], allowedSubprefix(permissions, "write")];
-  return (
-    <>
-      <h1>Keys</h1>
-      <EmptyState title={`No keys yet${readable === undefined ? "" : ` under ${readable}`}`}>
-        <p>Slashes group keys by prefix: web/port is listed under web/.</p>
-        {(mayDo(permissions, "write") || writable !== undefined) && (
-          <>
-            <div class="actions">
-              <a class="button primary" href={to("new-key")}>
-                New key
-              </a>
-              {writable === undefined && <ImportButton dialog={dialog} />}
-            </div>
-            {dialog.element}
-            <Command text={`konsul kv put ${shellWord(`${writable ?? "web/"}port`)} 80`} />
-          </>
-        )}
-      </EmptyState>
     </>
   );
 }

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { idWord } from "../../base/instance-filter.ts";
 import { plural } from "../../base/quantity-text.ts";
 import { findInstances } from "../api/find-instances.ts";
 import { isUnreachable, setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
@@ -20,7 +21,6 @@ import { useServerNames } from "../state/server-names.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import { timeOfDay } from "../text/times.tsx";
 import { ServiceLinks } from "../components/service-names.tsx";
-import { idWord } from "./service-filter.ts";
 
 /** A node with its instances and their status changes, by name or address. */
 const WHY_SILENT: Readonly<Record<string, string>> = {

@@ -1,26 +1,25 @@
 import type { JSX } from "preact";
 import { explainPermissions, nameOf, type Explanation } from "../api/acl.ts";
-import type { PermissionQuery } from "../api/permissions.ts";
+import type { PermissionQuery, Resource } from "../api/permissions.ts";
 import { query, updateQuery } from "../router.ts";
 import { useTokens } from "../state/access.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useLive } from "../state/live.ts";
 import { attention } from "../state/poll.ts";
+import { RESOURCE_NAMES, RESOURCES } from "../text/rules.ts";
 import { Time } from "../text/times.tsx";
 
-const RESOURCES = ["kv", "service", "session", "cluster", "acl"] as const;
-const LABELS: Readonly<Record<(typeof RESOURCES)[number], string>> = {
-  kv: "the key",
-  service: "the service",
-  session: "sessions",
-  cluster: "the cluster",
-  acl: "ACLs",
+/** What a name stands for, and what the names with a prefix do. */
+const NAMED: Readonly<Partial<Record<Resource, { readonly one: string; readonly all: string }>>> = {
+  kv: { one: "The key", all: "All keys" },
+  service: { one: "The service", all: "All services" },
+  health: { one: "The health checks of the service", all: "The health checks of all services" },
 };
 
 /** Shows a token's permissions on a name, each with the deciding rule and its origin. The query is in the URL. */
 export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean }): JSX.Element {
   const resource = RESOURCES.find((one) => one === query.value.get("resource")) ?? "kv";
-  const isNamed = resource === "kv" || resource === "service";
+  const isNamed = resource in NAMED;
   const name = isNamed ? (query.value.get("name") ?? "") : "";
   const accessor = query.value.get("token") ?? "";
   const settled = useDebounced(name);
@@ -30,7 +29,10 @@ export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean
     kind: "acl",
     load: async (abort) => explainPermissions(of, abort),
   });
-  const answer = data === undefined || error !== undefined ? <>{error?.message}</> : <Decisions of={data} />;
+  const answer =
+    data === undefined || error !== undefined ? <>{error?.message}</> : <Decisions {...{ resource }} of={data} />;
+  // A team's token lacks most permissions on all keys, which says nothing about its own.
+  const isAsked = isAdmin || name !== "" || query.value.has("resource");
   return (
     <section>
       <header>
@@ -50,7 +52,7 @@ export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean
         >
           {RESOURCES.map((one) => (
             <option key={one} value={one}>
-              {LABELS[one]}
+              {RESOURCE_NAMES[one]}
             </option>
           ))}
         </select>
@@ -67,7 +69,7 @@ export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean
         )}
       </form>
       <div class="answer" role="status">
-        {isAdmin && accessor !== "" ? <UntilExpiry accessor={accessor}>{answer}</UntilExpiry> : answer}
+        {isAdmin && accessor !== "" ? <UntilExpiry accessor={accessor}>{answer}</UntilExpiry> : isAsked && answer}
       </div>
     </section>
   );
@@ -108,7 +110,36 @@ function TokenOptions({ chosen }: { readonly chosen: string }): JSX.Element {
   );
 }
 
-function Decisions({ of: all }: { readonly of: readonly Explanation[] }): JSX.Element {
+/** The decisions on the name itself, then those on all names that begin with it. */
+function Decisions({
+  resource,
+  of,
+}: {
+  readonly resource: Resource;
+  readonly of: readonly Explanation[];
+}): JSX.Element {
+  const nouns = NAMED[resource];
+  const groups = [false, true].map((isPrefix) => of.filter(({ prefix }) => prefix === isPrefix));
+  const titleOf = ({ prefix: isPrefix, name }: Explanation): string => {
+    if (!isPrefix) return `${nouns?.one} ${name}`;
+    return name === "" ? `${nouns?.all}` : `${nouns?.all} with the prefix ${name}`;
+  };
+  return (
+    <>
+      {groups.map(
+        (group) =>
+          group[0] !== undefined && (
+            <div key={group[0].prefix} role="group" aria-label={nouns && titleOf(group[0])}>
+              {nouns !== undefined && <h3>{titleOf(group[0])}</h3>}
+              <DecisionList of={group} />
+            </div>
+          ),
+      )}
+    </>
+  );
+}
+
+function DecisionList({ of: all }: { readonly of: readonly Explanation[] }): JSX.Element {
   return (
     <ul class="items">
       {all.map(({ capability, allowed, summary, rule, remedy }) => (

@@ -89,9 +89,7 @@ function Steps({ server, stage, lastSeen }: StepsOptions): JSX.Element {
       </Step>
       <Step
         state={stage === "unreachable" ? "now" : "done"}
-        title={
-          stage === "unreachable" ? "Start an empty server in its place" : "An empty server has replaced the old one"
-        }
+        title={stage === "unreachable" ? "Start an empty server in its place" : "It is reachable again"}
       >
         {stage === "unreachable" && <HowToStart server={server} />}
       </Step>

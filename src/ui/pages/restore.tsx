@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { restoreBackup, type CheckedBackup } from "../api/backups.ts";
+import { checkBackup, restoreBackup, type CheckedBackup } from "../api/backups.ts";
 import { useAttempt } from "../state/attempt.ts";
 import { clearCache } from "../state/live.ts";
 import { attention } from "../state/poll.ts";
@@ -23,8 +23,8 @@ const ROWS = [
   ["Sessions", "sessions"],
 ] as const;
 
-/** The lists of the preview, those that give or take access first. */
-const EFFECTS = [
+/** The lists of the preview that give or take access. */
+const ACCESS_EFFECTS = [
   ["Tokens that will work again", "revived_tokens"],
   ["Tokens that will stop working", "lost_tokens"],
   ["Tokens that differ", "changed_tokens"],
@@ -32,6 +32,10 @@ const EFFECTS = [
   ["Roles that differ", "changed_roles"],
   ["Auth methods that differ", "changed_auth_methods"],
   ["Binding rules that differ", "changed_binding_rules"],
+] as const;
+
+const EFFECTS = [
+  ...ACCESS_EFFECTS,
   ["Autopilot settings that differ", "changed_autopilot"],
   ["Tokens that work, but whose secret Consul's API cannot return", "tokens_without_secret"],
   ["Services with other instances in the backup", "affected_services"],
@@ -48,38 +52,36 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   session_keys: "Keys tied to a session",
 };
 
+const ACCESS_CHANGED =
+  "Tokens or policies have changed since the preview, so nothing was restored. Read the new preview, and confirm again";
+
 /** Compares the cluster with the backup. A restore replaces everything, so the user must type the cluster's name. */
-export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element {
+export function Restore({ file, checked: first, onClose }: RestoreOptions): JSX.Element {
   const cluster = attention.value?.cluster ?? "";
   const [typed, setTyped] = useState("");
+  const [checked, setChecked] = useState(first);
   const { isBusy, error: failure, run } = useAttempt();
-  const work = async (): Promise<void> => {
+  const work = async (cancelled: AbortSignal, checksAgain: boolean): Promise<void> => {
+    const now = checksAgain ? await checkBackup(file, cancelled) : checked;
+    if (accessTextOf(now) !== accessTextOf(checked)) {
+      setChecked(now);
+      throw new Error(ACCESS_CHANGED);
+    }
     await restoreBackup(file);
     clearCache();
     // The restore may have removed the user's token, so the login page shows this too.
     showResult(`Restored ${file.name}`, true);
     onClose();
   };
-  const restore = (event: Event): void => {
+  const restore = (event: Event, checksAgain = true): void => {
     event.preventDefault();
     if (typed !== cluster) return;
     // The cluster may complete a restore whose upload was aborted.
-    run(work, { label: "Restore", mayCancel: false });
+    run(async (cancelled) => work(cancelled, checksAgain), { label: "Restore", mayCancel: false });
   };
   return (
     <section>
-      <header>
-        <h2>Restore {file.name}</h2>
-        <span class="muted">
-          valid, taken {at(Date.parse(checked.taken_at))} by Konsul {checked.version}
-        </span>
-      </header>
-      <Comparison checked={checked} />
-      <Effects checked={checked} />
-      {checked.foreign === true && <p class="red">This backup is of another cluster: {checked.cluster_id}.</p>}
-      {!checked.token_stays && (
-        <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
-      )}
+      <Preview file={file} checked={checked} />
       <form class="bar" onSubmit={restore}>
         <label for="confirmation">
           Type <b class="code">{cluster}</b> to replace everything
@@ -92,6 +94,12 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
         <button disabled={typed !== cluster || isBusy}>Replace everything</button>
+        {/* Where workloads log in, the tokens never stop changing. */}
+        {checked !== first && (
+          <button type="button" disabled={typed !== cluster || isBusy} onClick={(event) => restore(event, false)}>
+            Replace without another check
+          </button>
+        )}
         <button type="button" disabled={isBusy} onClick={onClose}>
           Cancel
         </button>
@@ -102,6 +110,29 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
         )}
       </form>
     </section>
+  );
+}
+
+function accessTextOf(checked: CheckedBackup): string {
+  return JSON.stringify([checked.token_stays, ...ACCESS_EFFECTS.map(([, field]) => checked[field])]);
+}
+
+function Preview({ file, checked }: Omit<RestoreOptions, "onClose">): JSX.Element {
+  return (
+    <>
+      <header>
+        <h2>Restore {file.name}</h2>
+        <span class="muted">
+          valid, taken {at(Date.parse(checked.taken_at))} by Konsul {checked.version}
+        </span>
+      </header>
+      <Comparison checked={checked} />
+      <Effects checked={checked} />
+      {checked.foreign === true && <p class="red">This backup is of another cluster: {checked.cluster_id}.</p>}
+      {!checked.token_stays && (
+        <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
+      )}
+    </>
   );
 }
 

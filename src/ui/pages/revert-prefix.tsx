@@ -73,8 +73,9 @@ async function planRevert({ prefix, since: to, until, from }: RevertPrefixOption
       const isContinued = last?.prefix === prefix && last.to === to && last.action.run.inverse === undefined;
       const action = isContinued ? last.action : await newRevert(prefix, scope);
       action.run.forgetSkipped();
-      const work = async (run: Run): Promise<number> => revertPages(sender, { ...range, isDryRun: false }, run);
-      const isFinished = await action.perform(cancelled, work);
+      const isFinished = await action.perform(cancelled, async (run) =>
+        revertPages(sender, { ...range, isDryRun: false }, run),
+      );
       unfinished.value = isFinished ? undefined : { prefix, to, action };
     },
   };

@@ -23,6 +23,7 @@ import {
   NEW_GRANT,
   type Grant,
 } from "../text/grants.ts";
+import { RoleDeletionEffects } from "./role-deletion.tsx";
 
 interface RoleDraft {
   readonly isNew: boolean;
@@ -109,6 +110,7 @@ function RoleRow({ role, tokenCount, unshared }: RoleRowOptions): JSX.Element {
           {hasEtcdPolicy &&
             ownPolicy === undefined &&
             " Its policy stays. Delete that before you add the role again with etcdctl."}
+          <RoleDeletionEffects role={role} />
         </>
       }
       bindable={{ type: "role", name }}

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import type { Service } from "../api/services.ts";
 import { useRowKeys, useVisibleRange, width } from "../components/virtual-list.ts";
-import { to } from "../router.ts";
+import { filteredService } from "./service-filter.ts";
 
 /** Longer lists are laid out in rows, of which only the visible ones are rendered. */
 const NAMES_DOWN_MAX = 300;
@@ -23,7 +23,7 @@ export function ServiceDirectory({ services }: { readonly services: readonly Ser
 
 function Name({ service: { name, instances } }: { readonly service: Service }): JSX.Element {
   return (
-    <a href={to("service", { name })} title={name} data-row>
+    <a href={filteredService(name)} title={name} data-row>
       {name} <span class="muted tabular">{instances}</span>
     </a>
   );

@@ -1,4 +1,5 @@
 import type { Service } from "../api/services.ts";
+import { filterText, to } from "../router.ts";
 
 export const STATE_LABELS: Readonly<Record<string, string>> = {
   down: "Down",
@@ -9,60 +10,34 @@ export const STATE_LABELS: Readonly<Record<string, string>> = {
 };
 
 interface Words {
-  readonly names: readonly string[];
-  readonly tags: readonly string[];
-  readonly statuses: readonly string[];
-  /** The words that select an instance, as `idWord` writes them. */
-  readonly ids: readonly string[];
-  /** `NAME:VALUE`. The server omits instances without it. */
-  readonly meta: readonly string[];
+  /** The states of a whole service, such as that of `status:down`. No instance has one. */
+  readonly states: readonly string[];
+  /** The other words, all of which one instance must match. */
+  readonly ofInstance: string;
 }
 
-/**
- * Parses a filter: `tag:v2` is a tag, `status:critical` a status, `id:web-1` exactly one ID, `zone=a` metadata, and any
- * other word a substring of the name or address.
- */
+const STATE_WORD = /^status:(down|hurt|degraded|healthy)$/i;
+
 export function wordsOf(filter: string): Words {
-  const kinds = Map.groupBy(filter.split(/\s+/).filter(Boolean), (word) => /^(?:tag|status|id):/.exec(word)?.[0] ?? "");
-  const of = (kind: string): readonly string[] => kinds.get(kind) ?? [];
-  const valuesOf = (kind: string): readonly string[] => of(kind).map((word) => word.slice(kind.length).toLowerCase());
+  const words = filter.split(/\s+/);
   return {
-    names: valuesOf("").filter((word) => !isMeta(word)),
-    tags: valuesOf("tag:"),
-    statuses: valuesOf("status:"),
-    ids: of("id:"),
-    meta: of("")
-      .filter((word) => isMeta(word) && !word.endsWith("="))
-      .map((word) => word.replace("=", ":")),
+    states: words.flatMap((word) => STATE_WORD.exec(word)?.[1]?.toLowerCase() ?? []),
+    ofInstance: words.filter((word) => !STATE_WORD.test(word)).join(" "),
   };
 }
 
-function isMeta(word: string): boolean {
-  return /^[^=]+=/.test(word);
-}
-
-/** The word that selects the instance with this ID, and no other. */
-export function idWord(id: string): string {
-  return `id:${id.replaceAll(/[\s%]/g, encodeURIComponent)}`;
-}
-
-type Filtered = Pick<Service, "name" | "tags" | "status" | "state">;
-
-/**
- * Whether a service matches, ignoring case. Its status is its state, or that of its worst instance. `atAddresses` has, for
- * each of the names, the services with such an address.
- */
+/** `found`: the services that have a matching instance. All instances match if the service's name has every word. */
 export function serviceFilter(
-  { names, tags, statuses, ids }: Words,
-  atAddresses: readonly ReadonlySet<string>[] = [],
-): (service: Filtered) => boolean {
-  return (service) =>
-    ids.length === 0 &&
-    names.every(
-      (name, at) => service.name.toLowerCase().includes(name) || atAddresses[at]?.has(service.name) === true,
-    ) &&
-    statuses.every((status) =>
-      [service.status, service.state, STATE_LABELS[service.state]?.toLowerCase()].includes(status),
-    ) &&
-    tags.every((searchText) => service.tags.some((tag) => tag.toLowerCase() === searchText));
+  { states, ofInstance }: Words,
+  found: ReadonlySet<string> | undefined,
+): (service: Pick<Service, "name" | "state">) => boolean {
+  const parts = ofInstance.toLowerCase().split(" ");
+  return ({ name, state }) =>
+    states.every((one) => one === state || one === STATE_LABELS[state]?.toLowerCase()) &&
+    (found?.has(name) === true || parts.every((part) => name.toLowerCase().includes(part)));
+}
+
+/** The URL of a service's page, with the current filter on its instances. */
+export function filteredService(name: string): string {
+  return to("service", { name, q: wordsOf(filterText.value).ofInstance });
 }

@@ -1,20 +1,21 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { instanceFilter } from "../../base/instance-filter.ts";
 import { plural } from "../../base/quantity-text.ts";
 import { RequestError } from "../api/request.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import { hasOwnMaintenance, isUsable, readService, type Instance } from "../api/services.ts";
 import { InstanceTable, worstFirst } from "../components/instance-table.tsx";
 import { Maintenance } from "../components/maintenance.tsx";
+import { MissingServices } from "../components/missing-services.tsx";
 import { useDialog } from "../components/use-dialog.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { EmptyState } from "../components/empty-state.tsx";
 import { filterText, query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { lazy } from "../components/lazy.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
-import { instanceFilter } from "./instance-filter.ts";
 
 const ServiceHistory = lazy(async () => (await import("./service-history.tsx")).ServiceHistory, true);
 const ServiceSidebar = lazy(async () => (await import("./service-sidebar.tsx")).ServiceSidebar, true);
@@ -33,7 +34,7 @@ export function ServicePage(): JSX.Element {
     return (
       <>
         <h1>{name}</h1>
-        <Placeholder error={error} />
+        <MissingServices error={error} name={name} />
       </>
     );
   }
@@ -71,7 +72,8 @@ interface HeaderOptions {
 
 function Header({ service, instances, permissions, reload }: HeaderOptions): JSX.Element {
   const dialog = useDialog();
-  const filtered = mayDo(permissions, "register") ? instances.filter(instanceFilter(filterText.value)) : [];
+  const matches = instanceFilter(filterText.value);
+  const filtered = mayDo(permissions, "register") ? instances.filter((one) => matches({ ...one, service })) : [];
   const affectedBy = (isEnd: boolean): readonly Instance[] =>
     filtered.filter((one) => hasOwnMaintenance(one) === isEnd);
   const open = (isInMaintenance: boolean): void => {

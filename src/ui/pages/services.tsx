@@ -1,25 +1,27 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useMemo, useRef } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import type { Attention, Incident, Interval } from "../api/cluster.ts";
 import { findInstances } from "../api/find-instances.ts";
 import { readServices, type Service } from "../api/services.ts";
-import { Command } from "../components/copy.tsx";
-import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
+import { lazy } from "../components/lazy.tsx";
+import { MissingServices } from "../components/missing-services.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { currentSpan, Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
-import { filterText, query, to, updateQuery } from "../router.ts";
+import { filterText, query, to } from "../router.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useLive, type Live } from "../state/live.ts";
-import { omittedOf } from "../state/permissions.ts";
 import { attention } from "../state/poll.ts";
 import { causeText } from "../text/causes.ts";
 import type { Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
 import { ServiceDirectory } from "./service-directory.tsx";
-import { serviceFilter, STATE_LABELS, wordsOf } from "./service-filter.ts";
+import { filteredService, serviceFilter, STATE_LABELS, wordsOf } from "./service-filter.ts";
+
+const NoService = lazy(async () => (await import("./no-services.tsx")).NoService, true);
+const NoMatch = lazy(async () => (await import("./no-services.tsx")).NoMatch, true);
 
 const STATES = ["down", "hurt", "warning", "maintenance", "passing"] as const;
 /** Red is reserved for what is down. */
@@ -28,22 +30,11 @@ const ICONS: Readonly<Record<string, string>> = { down: "critical", hurt: "warni
 export function Services(): JSX.Element {
   const [filter, status] = [filterText.value, query.value.get("status") ?? ""];
   const words = wordsOf(filter);
-  const { data: read, error } = useLive({
-    name: `services ${words.meta.join(" ")}`,
-    kind: "services",
-    load: async (abort) => readServices(words.meta, abort),
-  });
-  // While another metadata filter loads, the list and the focus stay.
-  const last = useRef(read);
-  last.current = read ?? last.current;
-  const data = last.current;
-  const addresses = useServicesAt(words.names);
-  const matching = useMemo(
-    () => data?.filter(serviceFilter(words, addresses.data)) ?? [],
-    [data, filter, addresses.data],
-  );
-  if (data === undefined) return <Page>{<Placeholder error={error} />}</Page>;
-  if (data.length === 0 && words.meta.length === 0) return <Page>{<NoService />}</Page>;
+  const { data, error } = useLive({ name: "services", kind: "services", load: readServices });
+  const search = useServicesWith(words.ofInstance);
+  const matching = useMemo(() => data?.filter(serviceFilter(words, search.data)) ?? [], [data, filter, search.data]);
+  if (data === undefined) return <Page>{<MissingServices error={error} />}</Page>;
+  if (data.length === 0) return <Page>{<NoService />}</Page>;
   const found = status === "" ? matching : matching.filter(({ state }) => state === status);
   const count = (one: string): number => matching.filter((service) => service.state === one).length;
   const options = [
@@ -54,34 +45,27 @@ export function Services(): JSX.Element {
     <Page>
       <FilterBar
         label="Filter services"
-        placeholder="Name, address, tag:v2, zone=a"
+        placeholder="Name, ID, address, tag:v2, zone=a"
         options={options}
         summary={filter === "" && status === "" ? "" : plural(found.length, "service")}
       />
       {found.length > 0 && <Found services={found} />}
-      {addresses.error !== undefined && <p class="muted">Addresses were not searched. {addresses.error.message}.</p>}
-      {found.length === 0 && (addresses.data ?? addresses.error) !== undefined && (
+      {search.error !== undefined && <p class="muted">Only names were searched. {search.error.message}.</p>}
+      {found.length === 0 && (search.data ?? search.error) !== undefined && (
         <NoMatch filter={filter} status={status} services={data} />
       )}
     </Page>
   );
 }
 
-/** Finds the services that have each word in an instance's address. The list of services has no addresses. */
-function useServicesAt(words: readonly string[]): Live<readonly ReadonlySet<string>[]> {
-  const typed = words.join(" ");
+/** Asks which services have an instance that matches all words. */
+function useServicesWith(typed: string): Live<ReadonlySet<string>> {
   const text = useDebounced(typed);
   const live = useLive({
-    name: `addresses ${text}`,
+    name: `services with ${text}`,
     kind: "services",
     isCostly: true,
-    load: async (abort) =>
-      Promise.all(
-        text
-          .split(" ")
-          .filter(Boolean)
-          .map(async (word) => new Set((await findInstances(word, abort)).services)),
-      ),
+    load: async (abort) => new Set(text === "" ? [] : (await findInstances(text, abort, true)).services),
   });
   return text === typed ? live : { ...live, data: undefined, error: undefined };
 }
@@ -92,47 +76,6 @@ function Page({ children }: { readonly children: ComponentChildren }): JSX.Eleme
       <h1>Services</h1>
       {children}
     </>
-  );
-}
-
-function NoService(): JSX.Element {
-  if (omittedOf(["service"]).length > 0) return <EmptyState title="No services that your token can read" />;
-  return (
-    <EmptyState title="No services yet">
-      <p>Register one on the host where it runs, or through the API.</p>
-      <Command text="konsul service register web --address 10.0.4.20 --port 80" />
-    </EmptyState>
-  );
-}
-
-interface NoMatchOptions {
-  readonly filter: string;
-  readonly status: string;
-  readonly services: readonly Service[];
-}
-
-function NoMatch({ filter, status, services }: NoMatchOptions): JSX.Element {
-  const tags = useMemo(() => [...new Set(services.flatMap((one) => one.tags))].toSorted().slice(0, 20), [services]);
-  const what = `No service matches ${[filter, STATE_LABELS[status] ?? status].filter(Boolean).join(" and ")}`;
-  return (
-    <EmptyState title={what}>
-      {filter !== "" && tags.length > 0 && (
-        <p>
-          Tags in use:{" "}
-          {tags.map((tag, position) => (
-            <span key={tag}>
-              {position > 0 && ", "}
-              <a href={to("services", { q: `tag:${tag}` })}>{tag}</a>
-            </span>
-          ))}
-        </p>
-      )}
-      <div class="actions">
-        <button type="button" onClick={() => updateQuery({ q: "", status: "" })}>
-          Show all services
-        </button>
-      </div>
-    </EmptyState>
   );
 }
 
@@ -263,7 +206,7 @@ function ServiceRow({ service, span, row, isOneLine, hasReason }: ServiceRowOpti
     <tr class={`pick ${isOneLine ? "one-line" : ""}`} aria-rowindex={row}>
       <th class="with-icon">
         <StatusIcon of={ICONS[status] ?? status} />
-        <a href={to("service", { name })} data-row>
+        <a href={filteredService(name)} data-row>
           {name}
         </a>
         <span class="narrow-detail">

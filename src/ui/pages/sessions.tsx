@@ -26,7 +26,7 @@ export function Sessions(): JSX.Element {
   const permissions = usePermissions(SESSION_PERMISSIONS);
   const filter = filterText.value.toLowerCase();
   const found = (data ?? []).filter((one) =>
-    [one.id, one.name, ...one.keys].some((part) => part.toLowerCase().includes(filter)),
+    [one.id, one.name, one.node ?? "", ...one.keys].some((part) => part.toLowerCase().includes(filter)),
   );
   return (
     <>
@@ -54,7 +54,7 @@ export function Sessions(): JSX.Element {
         <>
           <FilterBar
             label="Filter sessions"
-            placeholder="Name, key or ID"
+            placeholder="Name, machine, key or ID"
             summary={filter === "" ? "" : plural(found.length, "session")}
           />
           {found.length === 0 ? (
@@ -75,8 +75,8 @@ export function Locks({ prefix, searchText }: KeyFilterOptions): JSX.Element {
   if (data === undefined) return <Placeholder error={error} />;
   const isWanted = (text: string): boolean => text.toLowerCase().includes(searchText.toLowerCase());
   // A session keeps its locks under other prefixes in the list: destroying it releases them too.
-  const found = data.filter(({ id, name, keys }) =>
-    keys.some((key) => key.startsWith(prefix) && [id, name, key].some(isWanted)),
+  const found = data.filter(({ id, name, node = "", keys }) =>
+    keys.some((key) => key.startsWith(prefix) && [id, name, node, key].some(isWanted)),
   );
   return (
     <>
@@ -149,7 +149,7 @@ interface SessionRowOptions {
 }
 
 function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowOptions): JSX.Element {
-  const { id, name, keys, ttl, create_index: index } = session;
+  const { id, name, node, keys, ttl, create_index: index } = session;
   const dialog = useDialog(id);
   const shown = isOneLine ? keys.slice(0, 1) : keys;
   return (
@@ -157,6 +157,7 @@ function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowO
       <tr class={isOneLine ? "one-line" : ""} aria-rowindex={row}>
         <th>
           {name === "" ? "no name" : name}
+          {node !== undefined && <span class="muted"> on {node}</span>}
           <span class="narrow-detail">
             <IndexTime of={index} before="since " />
           </span>
@@ -185,7 +186,7 @@ function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowO
               type="button"
               class="text-button"
               hidden={dialog.isOpen}
-              aria-label={`Destroy session ${name}`}
+              aria-label={`Destroy session ${labelOf(session)}`}
               onClick={() => dialog.open((onClose) => <Destruction {...{ session, reload, onClose }} />)}
             >
               Destroy…
@@ -207,8 +208,8 @@ interface DestructionOptions extends Pick<SessionRowOptions, "session" | "reload
 }
 
 function Destruction({ session, reload, onClose }: DestructionOptions): JSX.Element {
-  const { id, name, keys } = session;
-  const label = name === "" ? id : name;
+  const { id, keys } = session;
+  const label = labelOf(session);
   const destroy = async (cancelled: AbortSignal): Promise<string> => {
     const held = (await readSessions(cancelled)).find((one) => one.id === id)?.keys;
     if (held === undefined) return `Session ${label} had already ended`;
@@ -223,6 +224,10 @@ function Destruction({ session, reload, onClose }: DestructionOptions): JSX.Elem
       Destroy session <b>{label}</b>? {consequences(session)}
     </ConfirmDialog>
   );
+}
+
+function labelOf({ id, name, node }: Session): string {
+  return `${name === "" ? id : name}${node === undefined ? "" : ` on ${node}`}`;
 }
 
 function consequences({ keys, lock_delay: delay, behavior }: Session): string {

@@ -88,7 +88,7 @@ export function TokenForm({ draft, onCreated }: TokenFormOptions): JSX.Element {
       {...{ form, draft, isNew, fields, write, read }}
       textOf={(one) => grantsText(one.description, one.grants, datacenter)}
       asNew={{ ...NEW_TOKEN, description, grants }}
-      onSaved={() => (isNew ? undefined : `Saved token ${description}`)}
+      onSaved={() => (isNew ? undefined : `Saved token ${description === "" ? accessor : description}`)}
     >
       The token has the permissions of all its grants.{!isNew && " Changes apply immediately."}
     </AclForm>

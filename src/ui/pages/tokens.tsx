@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
-import { deleteAclObject, nameOf, type Policy, type Token } from "../api/acl.ts";
+import { ANONYMOUS, deleteAclObject, nameOf, type Policy, type Token } from "../api/acl.ts";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
@@ -168,6 +168,10 @@ function TokenRow({ row, policies, own, ownPolicy }: TokenRowOptions): JSX.Eleme
     impersonation.value = { accessor: id, name: nameOf(row), own: nameOf(own) };
     go(to("kv"));
   };
+  const remove = async (): Promise<void> => {
+    await deleteAclObject("tokens", id, row.modify_index);
+    await deleteOwnPolicy("token", ownPolicy);
+  };
   const moreActions = (
     <>
       <button type="button" class="text-button" aria-label={`View as ${nameOf(row)}`} onClick={impersonate}>
@@ -196,10 +200,7 @@ function TokenRow({ row, policies, own, ownPolicy }: TokenRowOptions): JSX.Eleme
           {ownPolicyNote(ownPolicy)}
         </>
       }
-      onDelete={async () => {
-        await deleteAclObject("tokens", id, row.modify_index);
-        await deleteOwnPolicy("token", ownPolicy);
-      }}
+      onDelete={id === ANONYMOUS ? undefined : remove}
     >
       {cells}
     </EditableRow>
@@ -223,7 +224,7 @@ function TokenCells({ row, policies }: Pick<TokenRowOptions, "row" | "policies">
         )}
       </th>
       <td class="code wide" title={id}>
-        {id.slice(0, 8)}
+        {id === ANONYMOUS ? "built in" : id.slice(0, 8)}
       </td>
       <td class="medium">
         {method !== null && (

@@ -4,7 +4,7 @@ import { RequestError } from "../api/request.ts";
 import { timeOfDay, when } from "../text/times.tsx";
 import { visibleText } from "../text/invisible-characters.ts";
 import { oldDataAt } from "./data-age.ts";
-import { attention, pollError } from "./poll.ts";
+import { attention, authError, pollError } from "./poll.ts";
 
 const NOTHING: Verdict = { level: "", title: "Konsul", short: "", text: "", since: null, names: [] };
 
@@ -18,7 +18,7 @@ export const verdict = computed<Verdict>(() => {
     return { ...NOTHING, level: "unknown", title, short: title, text: `${cause}. Retrying every second.` };
   }
   const latest = attention.value;
-  if (latest === undefined) return NOTHING;
+  if (latest === undefined || authError.value !== undefined) return NOTHING;
   const { since, text } = latest.verdict;
   return { ...latest.verdict, text: text.replaceAll("{since}", since === null ? "" : when(Date.parse(since))) };
 });

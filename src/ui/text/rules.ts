@@ -1,6 +1,8 @@
 import type { Rule } from "../api/acl.ts";
+import type { Resource } from "../api/permissions.ts";
 
-const NAMES: Readonly<Record<string, string>> = {
+/** Every resource of the API: a new one does not compile without its name. */
+export const RESOURCE_NAMES: Readonly<Record<Resource, string>> = {
   kv: "keys",
   service: "services",
   health: "health checks",
@@ -8,6 +10,10 @@ const NAMES: Readonly<Record<string, string>> = {
   cluster: "the cluster",
   acl: "ACLs",
 };
+
+const NAMES: Readonly<Record<string, string>> = RESOURCE_NAMES;
+
+export const RESOURCES = Object.keys(RESOURCE_NAMES).filter((name): name is Resource => name in RESOURCE_NAMES);
 
 /** Rules in words: `read and write keys with the prefix config/; read all services`. */
 export function describeRules(rules: readonly Rule[]): string {
