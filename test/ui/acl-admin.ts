@@ -12,28 +12,35 @@ export const field = (page: Page, label: string) => page.getByLabel(label, { exa
 export const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 export const press = async (page: Page, name: string) => button(page, name).click();
 
+export async function openWith(secret: string, url: string, look: Look = {}) {
+  const page = await openTab(look);
+  await page.addInitScript((text) => sessionStorage.setItem("konsul-token", text), secret);
+  await page.goto(url);
+  return page;
+}
+
 /** Call it in a `describe`. The agent has the policy `config` and the auth method `people`. */
 export function aclAdmin() {
   const admin = {
     node: undefined as unknown as TestAgent,
     secret: "",
     methodConfig: {},
+    /** Signs a JWT for the method. */
+    jwt: (): string => "",
     async call(request: string, body?: unknown) {
       const response = await admin.node.call(request, body, { "x-konsul-token": admin.secret });
       if (response.status >= 300) throw new Error(`${request}: ${response.text}`);
       return response.body;
     },
     async open(query: string, look: Look = {}) {
-      const page = await openTab(look);
-      await page.addInitScript((secret) => sessionStorage.setItem("konsul-token", secret), admin.secret);
-      await page.goto(`${admin.node.url}/ui/access${query}`);
-      return page;
+      return openWith(admin.secret, `${admin.node.url}/ui/access${query}`, look);
     },
   };
   beforeAll(async () => {
     admin.node = await startAgent({ "acl.enabled": true, "etcd.port": freePorts(1)[0] });
     admin.secret = (await admin.node.call("POST /acl/bootstrap")).body.secret;
-    const { jwksUrl } = await startJwtProvider();
+    const { jwksUrl, sign } = await startJwtProvider();
+    admin.jwt = sign;
     admin.methodConfig = { jwks_url: jwksUrl, bound_audiences: ["konsul"], claim_mappings: { sub: "sub" } };
     await admin.call("PUT /acl/policies/config", { rules: RULES });
     await admin.call("PUT /acl/auth-methods/people", { type: "jwt", config: admin.methodConfig });

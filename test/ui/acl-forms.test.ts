@@ -199,7 +199,7 @@ describe.if(requires(BROWSER))("ACL forms beside a second administrator", () => 
     const page = await open(`?view=check&token=${id}&name=config/a`);
     await sees(page, "read: allowed");
     await asAdmin(`DELETE /acl/tokens/${id}`);
-    await page.getByText("read: allowed").waitFor({ state: "detached" });
+    await page.getByText("read: allowed").first().waitFor({ state: "detached" });
 
     const { path, fields } = await createRule("dry");
     await page.goto(`${node.url}/ui/access?view=methods&method=dry`);
@@ -207,6 +207,7 @@ describe.if(requires(BROWSER))("ACL forms beside a second administrator", () => 
     await field(page, "A JWT, or claims as JSON").fill('{"sub": "ann"}');
     await press(page, "Test login");
     await sees(page, "The login would succeed");
+    await sees(page, "These claims were taken as verified");
     await asAdmin(`PUT ${path}`, { ...fields, selector: 'value.sub == "bob"' });
     await page.getByText("The login would succeed").waitFor({ state: "detached" });
     await press(page, "Test login");

@@ -100,7 +100,10 @@ describe.if(requires(BROWSER))("the Access page says what the API will do", () =
     await admin.call("PUT /acl/policies/mended", { rules: RULES });
     const { accessor_id: id } = await admin.call("POST /acl/tokens", { description: "app", policies: ["mended"] });
     const page = await admin.open(`?view=check&token=${id}&name=a:b/c`);
-    const denial = page.getByRole("listitem").filter({ hasText: /^write: denied/ });
+    const denial = page
+      .getByRole("group", { name: "The key a:b/c" })
+      .getByRole("listitem")
+      .filter({ hasText: /^write: denied/ });
     const [rule] = /kv:exact:\S+:write/.exec(await denial.innerText());
     await page.getByRole("link", { name: "Policies" }).click();
     await press(page, "Edit policy mended");
