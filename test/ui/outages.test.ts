@@ -105,8 +105,8 @@ describe.if(requires(BROWSER))("past outages in the browser", () => {
       await page.goto(`${node.url}/ui/${path}`);
       await untilRows(page, "Changes before the", [
         ["pg/pool", "Revert…"],
-        ["pg/status", "At least 5 earlier changes"],
-        ["pg/failover", "At least 1 earlier change"],
+        ["pg/status", "At least 5 earlier changes", "Versions"],
+        ["pg/failover", "At least 1 earlier change", "Versions"],
         ["pg/new", "Delete…"],
       ]);
       await sees(page, "1+ other keys");
@@ -127,10 +127,10 @@ describe.if(requires(BROWSER))("past outages in the browser", () => {
     await write("pg/pool", "5");
     const page = await openTab();
     await page.goto(`${node.url}/ui/service?name=pg`);
-    await untilRows(page, "Changes before the", [["pg/request"]]);
+    await untilRows(page, "Changes before the", [["pg/request", "Versions"]]);
     // The last row shows that the permissions for the buttons have arrived.
     await untilRows(page, "Keys of pg", [
-      ["pg/later", "1 earlier change"],
+      ["pg/later", "1 earlier change", "Versions"],
       ["pg/pool", "Delete…"],
     ]);
     await page.waitForResponse("**/cluster/attention");

@@ -20,7 +20,7 @@ export interface EditableRowOptions {
   readonly warning: ComponentChildren;
   /** The policy or role of the row, which cannot be deleted while it is in use. */
   readonly bindable?: Bindable;
-  /** Undefined: it is built in. */
+  /** Deletes the row's object. Undefined: it is built in. */
   readonly onDelete: (() => Promise<void>) | undefined;
 }
 

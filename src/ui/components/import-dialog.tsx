@@ -50,11 +50,7 @@ async function planImport(
   onStart: () => void,
 ): Promise<Plan> {
   const bytes = new Uint8Array(await file.arrayBuffer());
-  for await (const object of jsonObjects(isConsul ? [bytes] : [], file.name))
-    if (isNativeLine(object))
-      throw new Error(
-        `Line ${object.line} of ${file.name} has the format of Konsul's export, whose values are not base64`,
-      );
+  if (isConsul) await rejectOwnExport(bytes, file.name);
   const steps = (run: Run): AsyncGenerator<Step> =>
     importSteps(readEntries([bytes], { file: file.name, isConsul }), run);
   // The first effect on each key.
@@ -83,6 +79,13 @@ async function planImport(
       );
     },
   };
+}
+
+/** Text such as `true` is valid base64 too, so the values alone would not show the mistake. @throws Error */
+async function rejectOwnExport(bytes: Uint8Array, name: string): Promise<void> {
+  for await (const object of jsonObjects([bytes], name))
+    if (isNativeLine(object))
+      throw new Error(`Line ${object.line} of ${name} has the format of Konsul's export, whose values are not base64`);
 }
 
 /** Keys outside the page's prefix have a sentence of their own, so that many others cannot hide them. */

@@ -54,7 +54,7 @@ function wordsFilter(fsm: Context["replica"]["fsm"], words: string): (entry: Ser
 
 interface Search {
   readonly text: string;
-  /** Undefined: the text is a part of an ID or address. */
+  /** The filter of `words`. Undefined: the text is a part of an ID or address. */
   readonly isWanted: ((entry: ServiceEntry) => boolean) | undefined;
 }
 
