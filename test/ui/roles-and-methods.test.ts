@@ -90,6 +90,7 @@ describe.if(requires(BROWSER))("roles and auth methods in the browser", () => {
     await press(page, "Check deploy");
     await field(page, "Key").fill("apps/web/port");
     await page
+      .getByRole("group", { name: "The key apps/web/port" })
       .getByRole("listitem")
       .filter({ hasText: /^write: allowed.*konsul\/key-prefix.*role.*web.*key_prefix "apps\/web\/"/ })
       .waitFor();
@@ -187,7 +188,7 @@ describe.if(requires(BROWSER))("roles and auth methods in the browser", () => {
     await sees(page, "your token");
     const names = async () => page.locator("tbody th").allInnerTexts();
     const first = await names();
-    expect([first.length, first[tokens.length]]).toEqual([50, "task-19999."]);
+    expect([first.length, first[tokens.length], first[tokens.length + 1]]).toEqual([50, "anonymous", "task-19999."]);
     await press(page, "From logins 20000");
     await press(page, "Next");
     await sees(page, "51–100 of 20000");

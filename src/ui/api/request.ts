@@ -135,8 +135,10 @@ async function errorOf(response: Response, isRead: boolean): Promise<RequestErro
   const fields: Partial<ErrorResponse> = typeof body === "object" && body !== null ? body : {};
   const { error = "internal", message = `The response has the status ${response.status}, and gives no reason` } =
     fields;
-  // Only the agent's own errors say whether a write was applied. A proxy's timeout does not.
-  const isUnknown = !isRead && response.status >= 500 && fields.error === undefined;
+  // Only the agent's own errors say whether a write was applied. A proxy's timeout does not. Consul's API has
+  // only a text, and the status 500.
+  const isOwn = fields.error !== undefined || (response.status === 500 && response.url.includes("/v1/catalog/"));
+  const isUnknown = !isRead && response.status >= 500 && !isOwn;
   return new RequestError(error, isUnknown ? `${message}: ${UNKNOWN}` : message, { status: response.status, fields });
 }
 
