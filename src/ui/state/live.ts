@@ -1,6 +1,6 @@
 import { effect, signal, untracked, type Signal } from "@preact/signals";
 import { useLayoutEffect, useMemo } from "preact/hooks";
-import { isDenial, isRejection, RequestError, stateIndexOf } from "../api/request.ts";
+import { isDenial, RequestError, stateIndexOf } from "../api/request.ts";
 import { failedViews } from "./data-age.ts";
 import { identity } from "./token.ts";
 import { ownChanges } from "./own-changes.ts";
@@ -110,8 +110,6 @@ class Reader {
   readonly #load: (signal: AbortSignal) => Promise<unknown>;
   readonly #isCostly: boolean;
   #abort = new AbortController();
-  /** The index of the ACLs at the last denial. */
-  #deniedAt: number | undefined;
   /** It ends early if this tab makes a change. */
   #pause = { until: 0, own: 0 };
 
@@ -125,8 +123,6 @@ class Reader {
   /** Reloads after every change, until the returned function is called. */
   follow(): () => void {
     this.#abort = new AbortController();
-    // A rejected request is sent again only after a change, or when its view opens.
-    if (this.#entry.error.peek() !== undefined) this.#entry.index = undefined;
     const end = effect(() => {
       const changed = throttledIndexOf(this.#kind);
       // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the read subscribes this effect
@@ -161,8 +157,7 @@ class Reader {
     const isAhead = entry.index === 0 && (this.#kind === "cluster" || changed <= entry.stateIndex);
     if (isAhead) entry.index = changed;
     const isPaused = performance.now() < this.#pause.until && ownChanges.peek() === this.#pause.own;
-    const mayBeAllowed = this.#deniedAt !== undefined && this.#deniedAt !== changeIndexOf("acl");
-    return (changed !== entry.index || mayBeAllowed) && !isPaused;
+    return changed !== entry.index && !isPaused;
   }
 
   async read(): Promise<void> {
@@ -174,8 +169,7 @@ class Reader {
     while (entry.isWanted && !abort.aborted) {
       entry.isWanted = false;
       const index = untracked(() => throttledIndexOf(this.#kind));
-      const start = { at: performance.now(), own: ownChanges.peek(), acl: untracked(() => changeIndexOf("acl")) };
-      this.#deniedAt = undefined;
+      const start = { at: performance.now(), own: ownChanges.peek() };
       try {
         const found = await this.#load(abort);
         if (abort.aborted) break;
@@ -192,11 +186,7 @@ class Reader {
       } catch (cause) {
         if (abort.aborted) break;
         entry.error.value = cause instanceof Error ? cause : new Error(String(cause));
-        if (isRejection(cause)) entry.index = index;
-        if (isDenial(cause)) {
-          entry.found.value = undefined;
-          this.#deniedAt = start.acl;
-        }
+        if (isDenial(cause)) entry.found.value = undefined;
       }
     }
     if (!abort.aborted) this.#leave();
@@ -212,7 +202,7 @@ class Reader {
 
 /** Whether a request got no answer to its question, unlike one for a key that was deleted. */
 function isUnavailable(error: Error | undefined): boolean {
-  return error instanceof RequestError && !isRejection(error);
+  return error instanceof RequestError && (error.status === 0 || error.status === 429 || error.status >= 500);
 }
 
 /** On a busy cluster something changes all the time. */
