@@ -59,7 +59,9 @@ describe.if(requires(BROWSER))("finding things in the browser", () => {
     await sees(page, "Saved");
     await page.getByRole("link", { name: "Services", exact: true }).click();
     const writes: string[] = [];
-    page.on("request", (request) => void (request.method() !== "GET" && writes.push(request.url())));
+    page.on("request", (request) => {
+      if (request.method() !== "GET") writes.push(request.url());
+    });
     await search(page, "cfg/db");
     await page.waitForURL("**/ui/key?name=cfg/db");
     expect([writes, (await node.call("GET /kv/cfg/db")).body.value]).toEqual([[], "new"]);

@@ -32,7 +32,7 @@ testJob("maintenance of a machine, and its end", {
     await sees(page, "2 services will have no usable instance: mail, web");
     await page.keyboard.type("new disk");
     await page.keyboard.press("Enter");
-    await sees(page, "No usable instance: mail, web");
+    await sees(page, /No usable instance: mail, web/);
     expect(await statuses()).toEqual(["maintenance", "maintenance"]);
     await page.getByRole("link", { name: "Overview" }).click();
     await sees(page, "Node app-13 is in maintenance");
