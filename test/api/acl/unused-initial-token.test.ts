@@ -80,3 +80,8 @@ test("the configured token is not reported while it exists, nor once it is delet
   await agent.stop();
   expect(await reported(await agent.again(), other)).toEqual([]);
 });
+
+test("a later token with a bootstrap token's description is not taken for one", async () => {
+  const agent = await startAgent(CONFIGURED);
+  expect(await reported(agent, await revoke(agent, SECRET, "first token"))).toEqual([]);
+});
