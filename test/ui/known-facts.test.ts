@@ -121,7 +121,7 @@ describe.if(requires(BROWSER))("what a page knows", () => {
     expect(await faultsOf(page)).toEqual([]);
   });
 
-  test("a rejected range shows its error, and a deleted version says what it is", async () => {
+  test("a rejected request is not retried, and a deleted version says what it is", async () => {
     const agent = await startAgent();
     await agent.call("PUT /kv/a", "1");
     const { modify_index: index } = (await agent.call("DELETE /kv/a")).body;
@@ -130,6 +130,14 @@ describe.if(requires(BROWSER))("what a page knows", () => {
     await sees(page, "The key was deleted in this version");
     await page.goto(`${agent.url}/ui/history?since=2999-01-02T00:00:00Z&until=2999-01-01T00:00:00Z`);
     await sees(page, "Failed to load");
+    const untilPolled = async () => page.waitForResponse("**/cluster/attention");
+    await untilPolled();
+    const rejected: string[] = [];
+    page.on("response", (response) => {
+      if (response.status() >= 400) rejected.push(response.url());
+    });
+    for (let poll = 0; poll < 3; poll += 1) await untilPolled();
+    expect([rejected, await page.getByText("Retrying").count()]).toEqual([[], 0]);
   });
 
   test("Konsul's own export is not taken for base64", async () => {

@@ -1,6 +1,6 @@
 import { effect, signal, untracked, type Signal } from "@preact/signals";
 import { useLayoutEffect, useMemo } from "preact/hooks";
-import { isDenial, RequestError, stateIndexOf } from "../api/request.ts";
+import { isDenial, isRejection, RequestError, stateIndexOf } from "../api/request.ts";
 import { failedViews } from "./data-age.ts";
 import { identity } from "./token.ts";
 import { ownChanges } from "./own-changes.ts";
@@ -110,6 +110,8 @@ class Reader {
   readonly #load: (signal: AbortSignal) => Promise<unknown>;
   readonly #isCostly: boolean;
   #abort = new AbortController();
+  /** The index of the ACLs at the last denial. */
+  #deniedAt: number | undefined;
   /** It ends early if this tab makes a change. */
   #pause = { until: 0, own: 0 };
 
@@ -123,6 +125,8 @@ class Reader {
   /** Reloads after every change, until the returned function is called. */
   follow(): () => void {
     this.#abort = new AbortController();
+    // A rejected request is sent again only after a change, or when its view opens.
+    if (this.#entry.error.peek() !== undefined) this.#entry.index = undefined;
     const end = effect(() => {
       const changed = throttledIndexOf(this.#kind);
       // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the read subscribes this effect
@@ -157,7 +161,8 @@ class Reader {
     const isAhead = entry.index === 0 && (this.#kind === "cluster" || changed <= entry.stateIndex);
     if (isAhead) entry.index = changed;
     const isPaused = performance.now() < this.#pause.until && ownChanges.peek() === this.#pause.own;
-    return changed !== entry.index && !isPaused;
+    const mayBeAllowed = this.#deniedAt !== undefined && this.#deniedAt !== changeIndexOf("acl");
+    return (changed !== entry.index || mayBeAllowed) && !isPaused;
   }
 
   async read(): Promise<void> {
@@ -169,7 +174,8 @@ class Reader {
     while (entry.isWanted && !abort.aborted) {
       entry.isWanted = false;
       const index = untracked(() => throttledIndexOf(this.#kind));
-      const start = { at: performance.now(), own: ownChanges.peek() };
+      const start = { at: performance.now(), own: ownChanges.peek(), acl: untracked(() => changeIndexOf("acl")) };
+      this.#deniedAt = undefined;
       try {
         const found = await this.#load(abort);
         if (abort.aborted) break;
@@ -186,7 +192,11 @@ class Reader {
       } catch (cause) {
         if (abort.aborted) break;
         entry.error.value = cause instanceof Error ? cause : new Error(String(cause));
-        if (isDenial(cause)) entry.found.value = undefined;
+        if (isRejection(cause)) entry.index = index;
+        if (isDenial(cause)) {
+          entry.found.value = undefined;
+          this.#deniedAt = start.acl;
+        }
       }
     }
     if (!abort.aborted) this.#leave();
@@ -202,7 +212,7 @@ class Reader {
 
 /** Whether a request got no answer to its question, unlike one for a key that was deleted. */
 function isUnavailable(error: Error | undefined): boolean {
-  return error instanceof RequestError && (error.status === 0 || error.status === 429 || error.status >= 500);
+  return error instanceof RequestError && !isRejection(error);
 }
 
 /** On a busy cluster something changes all the time. */
