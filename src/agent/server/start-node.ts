@@ -51,6 +51,8 @@ import { openStores, untrustedDataFailure, type Stores } from "./stores.ts";
 
 /** The share of the memory that the watch window may use. It matters below 2 GiB. */
 const WATCH_WINDOW_SHARE = 1 / 32;
+/** The limit of each cache of the registry's joined rows. A list decodes the rows that do not fit, each time. */
+const JOIN_BYTES = { memoryShare: 1 / 64, min: 16 * 1024 * 1024, max: 64 * 1024 * 1024 };
 
 interface DataDirectory {
   readonly boot: BootId;
@@ -191,7 +193,8 @@ async function openState(options: NodeStart, { identity, stores }: ClusterMember
   const space = isDev ? () => "enough" as const : watchDiskSpace(config, clock, stores.freeInLog);
   const isShortOfSpace = (): boolean => space() !== "enough";
   const watchWindowBytes = Math.min(WATCH_WINDOW.bytes, memory.limitBytes * WATCH_WINDOW_SHARE);
-  const fsm = createKonsulFsm({ watchWindow: config.limits.watchWindow, watchWindowBytes });
+  const joinBytesMax = Math.min(JOIN_BYTES.max, Math.max(JOIN_BYTES.min, memory.limitBytes * JOIN_BYTES.memoryShare));
+  const fsm = createKonsulFsm({ watchWindow: config.limits.watchWindow, watchWindowBytes, joinBytesMax });
   const history = await openHistory(options, fsm, { lineage: lineageOf(identity), isShortOfSpace });
   return { fsm, history, space, isShortOfSpace };
 }

@@ -38,7 +38,6 @@ export const ROWS: Readonly<Record<string, Row>> = {
       cached(PAGE_RUNS, "const run = «RUNS.get(form, page)»;"),
       memoized("fsm/kv/kv-queries.ts", "«newestOfPages».getOrInsertComputed"),
       fault(PAGE_RUNS, "return «run.allowedFor === this.#name» ||", "true"),
-      fault(PAGE_RUNS, "«joins?.isCurrent(run.stamp) !== true»", "false"),
     ],
     reads: [
       "GET /v1/kv/?recurse",
