@@ -28,10 +28,12 @@ export function OwnPermissions({ own }: { readonly own: Token }): JSX.Element {
         <ul class="items">
           {places.map(({ resource, name, capabilities }) => (
             <li key={`${resource} ${name}`}>
-              <a class="link" href={to("access", { resource, name })}>
-                On {RESOURCE_NAMES[resource]} {name !== "" && <code>{name}</code>}
-              </a>
-              : {capabilities.join(", ")}
+              <span>
+                <a class="link" href={to("access", { resource, name })}>
+                  On {RESOURCE_NAMES[resource]} {name !== "" && <code>{name}</code>}
+                </a>
+                : {capabilities.join(", ")}
+              </span>
             </li>
           ))}
         </ul>
