@@ -207,9 +207,10 @@ export class RegistryTables {
     return this.#changes.take(index, marks);
   }
 
-  /** To be called when the rows of the two are exchanged. Afterwards everything counts as changed. */
+  /** To be called when the rows are exchanged with those of the live tables. Afterwards everything counts as changed. */
   exchangeLookups(other: RegistryTables): void {
     this.marks.exchangeLookups(other.marks);
+    this.#places.takeLimitsOf(other.#places);
     [this.#places, other.#places] = [other.#places, this.#places];
     for (const tables of [this, other]) tables.#changes.reset();
   }
