@@ -124,6 +124,7 @@ describe.if(requires(BROWSER))("a write that the browser has repeated", () => {
     await page.getByRole("button", { name: /^(Revert|Delete) all/ }).click();
     await page.getByRole("button", { name: /^Delete \d/ }).click();
     await succeeds(page, "Reverted an unknown number of keys");
+    expect(await page.getByLabel("Result").locator("b").innerText()).toMatch(/^Reverted [^.]* at [\d:]+\.$/);
     expect([await countUnder(prefix), await button(page, "Undo").count()]).toEqual([0, 0]);
   });
 

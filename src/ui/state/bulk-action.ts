@@ -92,7 +92,7 @@ export class BulkAction {
     const summary = `${text}. ${note}`.trim().slice(0, -1);
     if (problem !== undefined) showFailure(`${summary}. Stopped early: ${problem}`, action);
     else if (run.hasFailures) showFailure(summary, action);
-    else showResult(action ?? summary);
+    else showResult(action ?? text, false, note);
   }
 
   async #takeBack(cancelled: AbortSignal): Promise<string | undefined> {

@@ -27,10 +27,10 @@ export interface Result extends Omit<Action, "undo"> {
 /** The last result. `Notices` shows it, so it outlives the row or page that caused it. */
 export const result = owned<Result | undefined>(undefined);
 
-/** Shows a text such as `Saved policy web`, or a recorded action with its Undo button. */
-export function showResult(done: Action | string, isPublic = false): void {
+/** Shows a text such as `Saved policy web` with the time and `note`, or a recorded action with its Undo button. */
+export function showResult(done: Action | string, isPublic = false, note = ""): void {
   result.value =
-    typeof done === "string" ? { text: done, at: serverTime(), name: "", isPublic } : { ...done, action: done };
+    typeof done === "string" ? { text: done, at: serverTime(), name: "", note, isPublic } : { ...done, action: done };
 }
 
 /** `action`: the part that was done before the failure, which can be undone. */
