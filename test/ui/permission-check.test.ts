@@ -187,13 +187,19 @@ describe.if(requires(BROWSER))("permissions in the browser", () => {
   });
 
   test("the anonymous token is there from the start, and can be edited but not deleted", async () => {
-    const page = await admin.open("?q=anonymous");
+    const page = await admin.open("?q=anonymous", { width: 390 });
     await press(page, "Edit token anonymous");
     await press(page, "Add grant");
     await field(page, "Policy").selectOption("config");
     await press(page, "Save token");
     await sees(page, "Saved token anonymous");
     await sees(page, "read keys with the prefix config/");
+    const lineCount = await page.locator("tbody th", { hasText: "anonymous" }).evaluate((cell) => {
+      const range = document.createRange();
+      range.selectNodeContents(cell);
+      return range.getClientRects().length;
+    });
+    expect(lineCount).toBe(1);
     expect(await button(page, "Delete token anonymous").count()).toBe(0);
     await press(page, "Check anonymous");
     await field(page, "Key").fill("config/a");

@@ -214,7 +214,7 @@ function TokenCells({ row, policies }: Pick<TokenRowOptions, "row" | "policies">
   const isExpired = expires !== null && Date.parse(expires) <= now;
   return (
     <>
-      <th title={row.description}>
+      <th class={nameOf(row) === ANONYMOUS ? "nowrap" : ""} title={row.description}>
         {nameOf(row)}
         {method !== null && <span class="narrow-detail">{age === "" ? method : `${method}, ${age} old`}</span>}
         {expires !== null && (
