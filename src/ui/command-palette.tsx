@@ -256,7 +256,12 @@ function machineHits(
       })),
     ...[...hosts]
       .filter((address) => address.startsWith(searchText) && !known.has(address))
-      .map((address) => ({ text: address, note: "instances at this address", open: to("machine", { name: address }) })),
+      .map((address) => ({
+        text: address,
+        note: "instances at this address",
+        isExact: address === searchText,
+        open: to("machine", { name: address }),
+      })),
   ];
 }
 

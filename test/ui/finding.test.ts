@@ -74,6 +74,7 @@ describe.if(requires(BROWSER))("finding things in the browser", () => {
       await node.call("POST /kv/txn", { operations });
     }
     await register("a-web", "a-1");
+    await node.call("PUT /register", { name: "mail", id: "mail-1", address: "10.7.0.1", port: 25 });
     const page = await openTab();
     await page.goto(`${node.url}/ui/sessions`);
     await sees(page, "No sessions");
@@ -81,6 +82,7 @@ describe.if(requires(BROWSER))("finding things in the browser", () => {
       ["web/port ", "key?name=web/port"],
       ["web", "service?name=web"],
       ["we", "key?name=we"],
+      ["10.7.0.1", "machine?name=10.7.0.1"],
     ]) {
       await search(page, text);
       await page.waitForURL(`**/ui/${target}`);
