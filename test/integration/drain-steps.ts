@@ -8,7 +8,7 @@ export type Step = "old" | "closing" | "last";
 
 /**
  * Runs the step's function, with the number of its round, in place of each sleep of a drain, and counts the rounds. It
- * tells the steps apart by the name `closeListeners` and by `ROUND_MS` of `drain.ts`, so it must follow changes of both.
+ * tells the steps apart by the name `holdOffListeners` and by `ROUND_MS` of `drain.ts`, so it must follow changes of both.
  */
 export function stepDrains(steps: Partial<Record<Step, (round: number) => unknown>> = {}) {
   const { sleep } = Bun;
@@ -16,7 +16,7 @@ export function stepDrains(steps: Partial<Record<Step, (round: number) => unknow
   const spy = spyOn(Bun, "sleep").mockImplementation(async (ms) => {
     const caller = new Error().stack?.split("\n").find((line) => /:\d+/.test(line) && !line.includes(import.meta.file));
     if (caller?.includes("/drain.ts") !== true) return sleep(ms);
-    const step = caller.includes("closeListeners") ? "closing" : stepOf(ms);
+    const step = caller.includes("holdOffListeners") ? "closing" : stepOf(ms);
     rounds[step] += 1;
     await steps[step]?.(rounds[step]);
     return sleep(5);
