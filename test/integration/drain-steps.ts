@@ -14,7 +14,10 @@ export function stepDrains(steps: Partial<Record<Step, (round: number) => unknow
   const { sleep } = Bun;
   const rounds = { old: 0, closing: 0, last: 0 };
   const spy = spyOn(Bun, "sleep").mockImplementation(async (ms) => {
-    const caller = new Error().stack?.split("\n").find((line) => /:\d+/.test(line) && !line.includes(import.meta.file));
+    const { stack = "" } = new Error();
+    // etcd's port waits in the same function, but is no HTTP listener.
+    if (stack.includes("/etcd/server.ts")) return sleep(ms);
+    const caller = stack.split("\n").find((line) => /:\d+/.test(line) && !line.includes(import.meta.file));
     if (caller?.includes("/drain.ts") !== true) return sleep(ms);
     const step = caller.includes("holdOffListeners") ? "closing" : stepOf(ms);
     rounds[step] += 1;
