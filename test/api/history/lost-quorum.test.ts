@@ -141,12 +141,16 @@ test("a lost quorum and its dead leader are outages, and the first server's time
   expect(meanwhile.servers.filter(({ to }) => to === null).map(({ server }) => server)).toEqual([id, firstId]);
   const rows = (await survivor.call("GET /cluster/servers")).body.servers;
   expect(kindsAt(rows, inOutage)).toEqual([[idOf(survivor), "follows"]]);
-  expect(rows.find((row) => row.id === id).day.at(-1)[0]).toBe("leads");
+  // A leader that stops hands over first, so it may follow for a moment.
+  const { day: lastDay } = rows.find((row) => row.id === id);
+  expect(lastDay.map(([kind]) => kind).join(" ")).toMatch(/leads( follows)?$/);
   await second.again();
+  // The survivor may have logged its failure without a quorum. That commits first, and its return a moment later.
+  const isBack = (body) => typeof body.servers.find(({ server }) => server === id)?.to === "string";
   const { no_leader: gaps, servers } = await untilBody(
     survivor,
     "GET /changes?outages&since=1h",
-    (body) => typeof body.no_leader[0]?.to === "string",
+    (body) => typeof body.no_leader[0]?.to === "string" && isBack(body),
   );
   const covers = ({ from, to }) => Date.parse(from) < inOutage && inOutage < Date.parse(to);
   expect(gaps.map(covers)).toEqual([true]);
@@ -158,11 +162,12 @@ test("a lost quorum and its dead leader are outages, and the first server's time
   ).toEqual([true]);
   expect(servers.filter(({ server }) => server === firstId)[0].to).toBeNull();
 
-  const overview = await untilBody(survivor, "GET /cluster/servers", (body) => !body.partial);
-  const kinds = overview.servers.flatMap(({ day }) =>
-    day.filter(([, from, to]) => from < inOutage && inOutage < (to ?? Infinity)),
-  );
-  expect(kinds.map(([kind]) => kind)).toEqual(["follows"]);
+  // If the restarted server leads, it knows of the outage only once the survivor has recorded it.
+  const kindsInOutage = async () => {
+    const overview = await untilBody(survivor, "GET /cluster/servers", (body) => !body.partial);
+    return kindsAt(overview.servers, inOutage);
+  };
+  await until("only the survivor has a state in the outage", kindsInOutage, { equals: [[idOf(survivor), "follows"]] });
   // The cluster's own clock stood still meanwhile, which must not move earlier dates by the outage's length.
   await until("the first server has its time again", sinceOf, { is: (time) => Math.abs(time - since) < 3000 });
 });
