@@ -1,4 +1,4 @@
-import { mkdirSync, symlinkSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
@@ -26,6 +26,15 @@ function scaleDownJob(replicas: number) {
   return { script: args[0], variables: Object.fromEntries(given) };
 }
 
+/** A directory with a `konsul` that stands in for the cluster's DNS: it replaces each pod's URL by its agent's. */
+function cliWithPodNames(urls: readonly (readonly [string, string])[]) {
+  const bin = temporaryFolder();
+  const cases = urls.map(([id, url]) => `http://${id}.*.svc:8888) word=${url} ;;`).join(" ");
+  const script = `#!/bin/sh\nfor word; do shift; case $word in ${cases} esac; set -- "$@" "$word"; done\nexec ${KONSUL} "$@"\n`;
+  writeFileSync(join(bin, "konsul"), script, { mode: 0o755 });
+  return bin;
+}
+
 test("the chart's job lets the highest nodes leave, also one that is dead", async () => {
   const ids = ["k-0", "k-1", "k-2", "k-3", "k-4"];
   const nodes = new AutopilotNodes(
@@ -35,10 +44,8 @@ test("the chart's job lets the highest nodes leave, also one that is dead", asyn
   await nodes.startAll();
   await nodes.until(({ voters, healthy }) => voters.length === 5 && healthy.length === 5);
   const leaver = nodes.agents.get("k-3");
+  const bin = cliWithPodNames(ids.map((id) => [id, nodes.urlOf(id)]));
   await nodes.kill("k-4");
-  const bin = join(temporaryFolder(), "bin");
-  mkdirSync(bin);
-  symlinkSync(KONSUL, join(bin, "konsul"));
   const { script, variables } = scaleDownJob(3);
   const run = async (): Promise<readonly [number, string]> => {
     const env = { ...variables, PATH: `${bin}:${process.env["PATH"] ?? ""}`, KONSUL_HTTP_ADDR: nodes.urlOf("k-0") };
