@@ -19,9 +19,12 @@ const copy = mkdtempSync(join(tmpdir(), "konsul-caches-"));
 beforeAll(() => copyWithEdits(copy, EDITS));
 afterAll(() => rmSync(copy, { recursive: true, force: true }));
 
+/** A run takes a minute alone, and five times as long beside the other tests on a slow machine. */
+const RUN_MS_MAX = 900_000;
+
 async function run(variables) {
   const env = { ...process.env, ...variables };
-  const child = Bun.spawn([process.execPath, "test/api/caches/run.ts"], { cwd: copy, env, timeout: 280_000 });
+  const child = Bun.spawn([process.execPath, "test/api/caches/run.ts"], { cwd: copy, env, timeout: RUN_MS_MAX });
   return { output: await child.stdout.text(), code: await child.exited };
 }
 
@@ -42,9 +45,13 @@ test("each file that looks like a cache belongs to a row, or has a reason", () =
   expectListed("ROWS or NO_ROW in test/api/caches/rows.ts", Object.values(NO_ROW).flat(), withoutRow);
 });
 
-test.each(SEEDS)("warm caches and fallbacks give the answers of the plain path, with seed %d", async (seed) => {
-  expect(await run({ FUZZ_SEED: String(seed) })).toEqual({ output: "", code: 0 });
-});
+test.each(SEEDS)(
+  "warm caches and fallbacks give the answers of the plain path, with seed %d",
+  async (seed) => {
+    expect(await run({ FUZZ_SEED: String(seed) })).toEqual({ output: "", code: 0 });
+  },
+  RUN_MS_MAX + 10_000,
+);
 
 const FAULTS = Object.entries(ROWS).flatMap(([row, { edits }]) =>
   edits.filter(({ kind }) => kind === "fault").map((edit) => [row, edit.place, EDITS.indexOf(edit)]),

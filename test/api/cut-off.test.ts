@@ -18,6 +18,7 @@ const NEW = "NEWNEW";
 const STREAM_MS = 1500;
 /** Before the partition, a slow stream must not be taken for one that reads no keys. */
 const FIRST_STREAM_MS = 8000;
+const SEARCH_ROUNDS_MAX = 4;
 /** With these, a request accepts a stale read. */
 const ACCEPTING = new Set(["stale", "max_stale", "max_age", "min_index", "index", "cached"]);
 
@@ -138,6 +139,26 @@ async function sendAll(requests, streamMs = STREAM_MS) {
   return results;
 }
 
+/** The requests that show an old key. After a stall, the follower fails reads for a while, so the others are repeated. */
+async function findReads() {
+  const found = [];
+  let rest = allRequests();
+  for (let round = 0; round < SEARCH_ROUNDS_MAX; round += 1) {
+    const results = await sendAll(rest, FIRST_STREAM_MS);
+    found.push(...results.filter(({ text }) => shows(text, OLD)));
+    rest = results.filter(({ text }) => !shows(text, OLD));
+    const names = new Set(found.flatMap(({ url, title }) => [url, title]));
+    if ([...wantedUrls(), ...documentedExceptions()].every((name) => names.has(name))) break;
+  }
+  return found;
+}
+
+function wantedUrls() {
+  return `/kv/key?versions= /kv?key=key&at=now /kv/?keys=&at=now /kv/?folders= /kv/?ending= /kv/?sizes= /kv/txn?
+    /changes?differences=&since=${planted.start} /changes? /changes?consistent= /snapshot? /v1/kv/?recurse= /v1/txn?
+    /v3/kv/range? /v3/kv/txn? /v3/election/leader? /v3/election/observe? /v3/lease/timetolive?`.split(/\s+/);
+}
+
 async function outdatedReads() {
   return (await sendAll(reads)).filter(({ text }) => shows(text, OLD) && !shows(text, NEW));
 }
@@ -158,7 +179,7 @@ beforeAll(async () => {
   planted = { session: session.id, start: session.create_index };
   planted.old = await plant(OLD);
   await untilApplied();
-  reads = (await sendAll(allRequests(), FIRST_STREAM_MS)).filter(({ text }) => shows(text, OLD));
+  reads = await findReads();
   network.cutOff(`node-${nodes.indexOf(follower)}`);
   planted.new = await plant(NEW);
   await leader.call(`DELETE /kv/${OLD}/?recurse`);
@@ -181,10 +202,7 @@ test("every command that only reads keys or their history has --stale", () => {
 });
 
 test("the requests reach every API's reads of keys, and their past", () => {
-  const wanted = `/kv/key?versions= /kv?key=key&at=now /kv/?keys=&at=now /kv/?folders= /kv/?ending= /kv/?sizes= /kv/txn?
-    /changes?differences=&since=${planted.start} /changes? /changes?consistent= /snapshot? /v1/kv/?recurse= /v1/txn?
-    /v3/kv/range? /v3/kv/txn? /v3/election/leader? /v3/election/observe? /v3/lease/timetolive?`.split(/\s+/);
-  expect(reads.map(({ url }) => url)).toEqual(expect.arrayContaining(wanted));
+  expect(reads.map(({ url }) => url)).toEqual(expect.arrayContaining(wantedUrls()));
 });
 
 test("before and after it notices, each read of keys fails, waits or is current, except as the manual lists", async () => {
