@@ -14,6 +14,10 @@ export interface Edit {
 
 export const ROOT = join(import.meta.dir, "..", "..", "..");
 
+/** These give a server's own view if another server is late. In the copy they wait, so that a busy machine changes no answer. */
+const IMPATIENT = ["leader-view.ts", "insight/backup-view.ts", "insight/security.ts", "insight/datacenter-view.ts"];
+const DEADLINE = "const TIMEOUT_MS = 500;";
+
 /** The expression is truthy if the cache has something. On the plain path, it is `undefined`. */
 export function cached(file: string, place: string): Edit {
   return { file, place, kind: "hit", replace: (it, id) => `(probes.isPlain() ? undefined : probes.hit(${id}, ${it}))` };
@@ -44,6 +48,12 @@ export function copyWithEdits(directory: string, edits: readonly Edit[]): void {
   const probes = `import * as probes from ${JSON.stringify(join(directory, "test/api/caches/probes.ts"))};`;
   for (const file of new Set(edits.map((edit) => edit.file)))
     writeFileSync(join(directory, "src", file), probes + edited(file, edits));
+  for (const file of IMPATIENT) {
+    const path = join(directory, "src/api/native", file);
+    const source = readFileSync(path, "utf8");
+    if (!source.includes(DEADLINE)) throw new Error(`${path} lacks this. Correct it in edits.ts: ${DEADLINE}`);
+    writeFileSync(path, source.replace(DEADLINE, "const TIMEOUT_MS = 60_000;"));
+  }
 }
 
 function edited(file: string, edits: readonly Edit[]): string {

@@ -4,7 +4,6 @@ import * as M from "../../../src/api/etcd/messages.ts";
 import { decode } from "../../../src/api/etcd/protobuf.ts";
 import type { Prng } from "../../../src/base/index.ts";
 import { askDns } from "../../released/dns.ts";
-import { until } from "../../until.ts";
 import { call } from "../agent.ts";
 import { connect, under } from "../etcd-client.ts";
 import { NODE_NAMES, SERVICE_NAMES } from "../leaks/planted.ts";
@@ -103,9 +102,7 @@ function httpRead(world: World, token: number, request: string, body?: string): 
     ...(body && { "content-type": "application/json" }),
   };
   const send = async (agent) => {
-    const ask = async () => call(path.startsWith("/v3/") ? agent.etcd : agent.url, request, body, headers);
-    // On a busy machine the leader is late, and a follower then gives its own view.
-    const response = await until("the leader's view arrives", ask, { is: (one) => one.body?.partial !== true });
+    const response = await call(path.startsWith("/v3/") ? agent.etcd : agent.url, request, body, headers);
     const whole = response.body ?? response.text;
     const part = response.status === 200 ? (PARTS[path]?.(whole, response.text, world) ?? whole) : whole;
     // A query's instances are in random order.
