@@ -106,9 +106,31 @@ await startSystem(executable, { enable_script_checks: true, ...settings }, files
 
 for (const Status of ["passing", "warning", "critical"])
   await call("PUT", "/agent/service/register", { Name: Status, Check: { TTL: "1h", Status } });
-const checks = situations.map(({ check }, at) => ({ CheckID: `check-${at}`, Name: "check", ...check }));
-for (let at = 0; at < checks.length; at += 50)
-  await call("PUT", "/agent/service/register", { Name: `service-${at}`, Checks: checks.slice(at, at + 50) });
+const checks = situations.map(({ check, state }, at) => ({
+  state,
+  check: { CheckID: `check-${at}`, Name: "check", ...check },
+}));
+const checksIn = (isWanted: (state: string) => boolean) =>
+  checks.filter(({ state }) => isWanted(state)).map(({ check }) => check);
+async function register(name: string, list: readonly object[]) {
+  for (let at = 0; at < list.length; at += 50)
+    await call("PUT", "/agent/service/register", { Name: `${name}-${at}`, Checks: list.slice(at, at + 50) });
+}
+
+await register(
+  "quick",
+  checksIn((state) => state !== "slow"),
+);
+// Konsul starts all checks at once, and Consul spreads them. Behind hundreds of handshakes, a slow one would time out.
+if (!isConsul)
+  await until("the handshakes are over", async () => call("GET", "/agent/checks"), {
+    is: (all) => checksIn((state) => state === "expired").every(({ CheckID }) => all[CheckID].Output !== ""),
+    everyMs: 500,
+  });
+await register(
+  "slow",
+  checksIn((state) => state === "slow"),
+);
 
 const results = await until("each check has run", async () => call("GET", "/agent/checks"), {
   is: (all) => situations.every((_, at) => all[`check-${at}`].Output !== ""),
