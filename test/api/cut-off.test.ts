@@ -18,6 +18,8 @@ const NEW = "NEWNEW";
 const STREAM_MS = 1500;
 /** Before the partition, a slow stream must not be taken for one that reads no keys. */
 const FIRST_STREAM_MS = 8000;
+/** Any other request must get a response. It shares the process with 200 others, and the machine with other tests. */
+const RESPONSE_MS_MAX = 120_000;
 const SEARCH_ROUNDS_MAX = 4;
 /** With these, a request accepts a stale read. */
 const ACCEPTING = new Set(["stale", "max_stale", "max_age", "min_index", "index", "cached"]);
@@ -111,7 +113,7 @@ function allRequests() {
 /** The body of a success, as far as it has arrived. Empty: the request has failed. A backup is not searched. */
 async function send({ method, url, body, isStream }, streamMs) {
   const address = url.startsWith("/v3/") ? follower.etcd : follower.url;
-  const signal = AbortSignal.timeout(isStream ? streamMs : 20_000);
+  const signal = AbortSignal.timeout(isStream ? streamMs : RESPONSE_MS_MAX);
   let text = "";
   try {
     const response = await fetch(`${address}${url}`, {
@@ -124,7 +126,7 @@ async function send({ method, url, body, isStream }, streamMs) {
     if (!response.ok) return "";
     return url.includes("/snapshot?") ? OLD : text;
   } catch (cause) {
-    if (!isStream || !signal.aborted) throw new Error(`${method} ${url} got no response`, { cause });
+    if (!isStream || !signal.aborted) throw new Error(`${method} ${url} got no response: ${cause.message}`, { cause });
     return text;
   }
 }
