@@ -1,6 +1,7 @@
 // Nothing is committed without a quorum, yet the history must show that time, and keep the dates before it.
 import { afterEach, expect, test } from "bun:test";
 import { leaderRecord } from "../../../src/app/insight/server-timelines.ts";
+import { LEADERLESS } from "../../../src/fsm/index.ts";
 import { until } from "../../until.ts";
 import { openAgent, startAgent, startCluster, stopAgents, temporaryFolder, untilBody, untilReady } from "../agent.ts";
 
@@ -188,6 +189,8 @@ test("a lost quorum is listed although no health has changed, and only in the ra
     `GET /changes?outages&since=${before}`,
     (body) => typeof body.no_leader?.[0]?.to === "string",
   );
+  // In a range of indexes, an outage ends with its record, which can follow the first write.
+  await until("the outage is recorded", () => leader.replica().fsm.settings(LEADERLESS));
   const after = await put();
   const isListed = async (range: string) =>
     (await leader.call(`GET /changes?outages&${range}`)).body.no_leader.some(
