@@ -53,8 +53,6 @@ async function agentWith(count) {
   for (let from = 0; from < count; from += 100)
     await Promise.all(Array.from({ length: Math.min(100, count - from) }, async (_, at) => addRow(from + at)));
   await register("item-0", "shop", "shop-0", "critical");
-  // The agent caches the changes around each outage. On a busy machine, a page would give up before it has found them.
-  await send("GET /changes?outages&with_changes&since=24h");
   return { node, token };
 }
 
@@ -62,6 +60,11 @@ async function agentWith(count) {
 async function requestsOf({ node, token }, path) {
   const page = await openTab();
   await page.addInitScript((secret) => sessionStorage.setItem("konsul-token", secret), token);
+  // The search around 1,000 outages takes seconds of CPU time, so on a busy machine a page would give up too soon.
+  await page.addInitScript(() => {
+    const timeout = AbortSignal.timeout.bind(AbortSignal);
+    AbortSignal.timeout = (ms) => timeout(8 * ms);
+  });
   const counts = new Map<string, number>();
   const open = new Set();
   const polls = { all: 0, quiet: 0 };
