@@ -58,6 +58,10 @@ const FAULTS = Object.entries(ROWS).flatMap(([row, { edits }]) =>
 );
 
 // Only the first seed is known to reach every fault.
-test.if(requires("--long")).each(FAULTS)("a fault of %s is found: %s", async (_row, _place, id) => {
-  expect((await run({ FUZZ_SEED: "1", CACHES_FAULT: String(id) })).output).toStartWith("Wrong answer");
-});
+test.if(requires("--long")).each(FAULTS)(
+  "a fault of %s is found: %s",
+  async (_row, _place, id) => {
+    expect((await run({ FUZZ_SEED: "1", CACHES_FAULT: String(id) })).output).toStartWith("Wrong answer");
+  },
+  RUN_MS_MAX + 10_000,
+);
