@@ -220,6 +220,13 @@ test("the notes ask for a token only with ACLs", () => {
   expect(mentions("acl.enabled=false,insecure=true")).toEqual([false, false]);
 });
 
+test.each([
+  ["tls.api.enabled=false", "https://127.0.0.1:8888"],
+  ["tls.api.enabled=true,tls.api.secret=api", "https://$(KONSUL_HTTP_ADVERTISE_ADDR)"],
+])("a command in a server's pod needs DNS only if the certificate does: %s", (values, value) => {
+  expect(podsOf(values).StatefulSet.spec.containers[0].env).toContainEqual({ name: "KONSUL_HTTP_ADDR", value });
+});
+
 test("labels and affinity add to the chart's own", () => {
   const labels = ["podLabels", "agents.podLabels", "jobs.podLabels"].flatMap((name) => [
     `${name}.team=a`,
