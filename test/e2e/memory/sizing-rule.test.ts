@@ -17,6 +17,7 @@ const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const SHORT = "512:8000";
 /** Values of 1,000 bytes take the most memory for their size. Random values make snapshots and backups as large as the state. */
 const LONG = "512:100,512:1000,512:8000:6000,1024:1000,2048:100,2048:8000";
+const TRAILING_LOGS = 1000;
 const RAISED_LIMIT = "--limit-max-state-bytes=2GiB";
 const JSON_TYPE = { "Content-Type": "application/json" };
 const CASES = process.env["MEMORY_CASES"] ?? (IS_LONG ? LONG : SHORT);
@@ -138,7 +139,7 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     `--backup-s3-endpoint=${store.endpoint}`,
     `--backup-key-file=${join(folder, "backup.key")}`,
     "--backup-restore-on-bootstrap",
-    "--trailing-logs=1000",
+    `--trailing-logs=${TRAILING_LOGS}`,
     // A follower is down for as long as the overwrites take.
     "--autopilot-cleanup-dead-servers=false",
   ]);
@@ -193,9 +194,9 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
   if (!requires(["--long, for installs, restores and restarts under a memory limit", IS_LONG])) return s3.stop();
 
   await step("a follower installs a snapshot", async () => {
-    // The log is kept from the older of two snapshots on.
+    // The log is kept from the older of two snapshots on. The overwrites of a small state fit into the trailing logs.
     for (const at of [await cluster.leader(), await cluster.leader()]) {
-      await cluster.call(at, "DELETE", "/kv/absent");
+      for (let count = 0; count < TRAILING_LOGS / 2; count += 1) await cluster.call(at, "DELETE", "/kv/absent");
       await until(
         "a snapshot is taken",
         async () => (await cluster.call(at, "POST", "/cluster/snapshot"))?.ok,
