@@ -16,21 +16,26 @@ export interface Run {
 
 let count = 0;
 
+/** A limit takes thousands of small rows, and on a busy machine each round trip is slow. */
+const SMALL_ROWS_AT_ONCE = 64;
+
 /** `requestOf` gives the arguments of a write that adds to the state. */
-const leak = (requestOf: (team: string, number: number) => unknown[]) => async (run: Run) => {
-  const send = senderOf(run.agent, run.token);
-  const burst = async () => {
-    const responses = await Promise.all(
-      Array.from({ length: 8 }, async () => send(...requestOf(run.team, (count += 1)))),
-    );
-    // A client agent accepts a registration that the servers reject.
-    return responses.map(({ text, headers }) =>
-      headers.has("x-konsul-pending") ? "max_state_bytes" : text.slice(0, 300),
-    );
+const leak =
+  (requestOf: (team: string, number: number) => unknown[], length = 8) =>
+  async (run: Run) => {
+    const send = senderOf(run.agent, run.token);
+    const burst = async () => {
+      const responses = await Promise.all(
+        Array.from({ length }, async () => send(...requestOf(run.team, (count += 1)))),
+      );
+      // A client agent accepts a registration that the servers reject.
+      return responses.map(({ text, headers }) =>
+        headers.has("x-konsul-pending") ? "max_state_bytes" : text.slice(0, 300),
+      );
+    };
+    const isFull = (text: string) => /max_state_bytes|database space exceeded/.test(text);
+    await until("the leak is rejected", burst, { is: (texts) => texts.every(isFull), everyMs: 0 });
   };
-  const isFull = (text: string) => /max_state_bytes|database space exceeded/.test(text);
-  await until("the leak is rejected", burst, { is: (texts) => texts.every(isFull), everyMs: 0 });
-};
 
 /** `isRejected` opens one watch, and resolves only if the agent ends it for its limit. */
 const watchLeak = (isRejected: (run: Run) => Promise<boolean>) => async (run: Run) => {
@@ -57,18 +62,24 @@ export const BUGS = {
     etcd: leak((team, at) => ["POST /v3/kv/put", { key: btoa(`${team}/leak/${at}`), value: btoa(PADDING) }]),
   },
   "a leak of sessions": {
-    native: leak(() => ["POST /sessions", { ttl: "1h", name: "x".repeat(200) }]),
-    Consul: leak(() => ["PUT /v1/session/create", { TTL: "3600s", Name: "x".repeat(200) }]),
-    etcd: leak(() => ["POST /v3/lease/grant", { TTL: 3600 }]),
+    native: leak(() => ["POST /sessions", { ttl: "1h", name: "x".repeat(200) }], SMALL_ROWS_AT_ONCE),
+    Consul: leak(() => ["PUT /v1/session/create", { TTL: "3600s", Name: "x".repeat(200) }], SMALL_ROWS_AT_ONCE),
+    etcd: leak(() => ["POST /v3/lease/grant", { TTL: 3600 }], SMALL_ROWS_AT_ONCE),
   },
   "a leak of instances": {
     Consul: leak((team, at) => ["PUT /v1/agent/service/register", { Name: `${team}-leak`, ID: `i${at}`, Meta: META }]),
   },
   "a loop with idempotency keys": {
-    native: leak((team, at) => [`PUT /kv/${team}/progress`, { value: "1" }, { "idempotency-key": `k${at}` }]),
+    native: leak(
+      (team, at) => [`PUT /kv/${team}/progress`, { value: "1" }, { "idempotency-key": `k${at}` }],
+      SMALL_ROWS_AT_ONCE,
+    ),
   },
   "a loop that deletes nothing": {
-    native: leak((team, at) => [`DELETE /kv/${team}/absent`, undefined, { "idempotency-key": `k${at}` }]),
+    native: leak(
+      (team, at) => [`DELETE /kv/${team}/absent`, undefined, { "idempotency-key": `k${at}` }],
+      SMALL_ROWS_AT_ONCE,
+    ),
   },
   "a large value that is rewritten in a loop": {
     Consul: async ({ agent, token, team }: Run) => {
