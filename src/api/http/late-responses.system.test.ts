@@ -7,6 +7,8 @@ const serverWith = (wrap: string): string => `
   const wrap = ${wrap};
   const headers = { "content-type": "text/plain", a: "1", b: "2", c: "3" };
   const late = async () => {
+    // In a slow process, the timer alone would be due before the request's turn has ended.
+    await new Promise(setImmediate);
     await Bun.sleep(20);
     return new Response(new Uint8Array(20_000), { headers });
   };

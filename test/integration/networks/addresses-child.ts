@@ -71,5 +71,9 @@ async function outcomeOf(target): Promise<string> {
 const rules: string[] = [];
 const targets = cases.map((states, at) => setUp(states, 7000 + at));
 await Bun.$`iptables-restore --wait < ${Buffer.from(["*filter", ...rules, "COMMIT", ""].join("\n"))}`;
-console.log(JSON.stringify(await Promise.all(targets.map(outcomeOf))));
+// A refusal must be seen before the dial's timeout. So these cases run before the others keep this process busy.
+const early = new Map<object, string>();
+for (const [at, target] of targets.entries())
+  if (cases[at].every((state) => state === "refuses")) early.set(target, await outcomeOf(target));
+console.log(JSON.stringify(await Promise.all(targets.map(async (target) => early.get(target) ?? outcomeOf(target)))));
 process.exit(0);
