@@ -1,5 +1,6 @@
 // Every state that a cluster has accepted restores under the same settings.
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../../until.ts";
 import { openAgent, startAgent, stopAgents, temporaryFolder } from "../agent.ts";
 import { causeOfWait, storeAt, untilBackedUp, untilReady } from "../shared-store.ts";
 
@@ -20,6 +21,8 @@ test.each([
   const full = await startAgent({ ...settings, data_dir: temporaryFolder() });
   for (let round = 0; round < 20 && (await sizeOf(full)).state_bytes < 2 * MIB; round += 1)
     await Promise.all(Array.from({ length: writers }, async (_one, at) => write(full, `${round}-${at}`)));
+  // On a slow machine, writes that have timed out are still in the log. This one is applied after them.
+  await until("all writes are applied", async () => (await full.call("DELETE /kv/absent")).status, { equals: 404 });
   const { keys, state_bytes: size } = await sizeOf(full);
   expect((await full.call("PUT /kv/more", "1")).body.error).toBe("state_full");
   expect(size).toBeLessThan(4 * MIB);
