@@ -130,7 +130,7 @@ KONSUL_ETCD_PORT: "2379"
 {{- end }}
 {{- end }}
 {{- if include "konsul.https" . }}
-# For the CLI in this container. After a restart, DNS caches the pod's old address, but only an automatic certificate is known to name the loopback address.
+# For the CLI in this container. It avoids DNS, which has the old address after a restart, unless a certificate of tls.api may lack 127.0.0.1.
 - name: KONSUL_HTTP_ADDR
   value: https://{{ ternary "$(KONSUL_HTTP_ADVERTISE_ADDR)" "127.0.0.1:8888" (not (empty .Values.tls.api.enabled)) }}
 {{- end }}
