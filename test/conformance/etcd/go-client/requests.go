@@ -64,14 +64,21 @@ func requests(c *clientv3.Client) any {
 	raw := make([]byte, 12<<20)
 	must(rand.NewChaCha8([32]byte([]byte(fmt.Sprintf("%032d", time.Now().UnixNano())))).Read(raw))
 	randomText = base64.StdEncoding.EncodeToString(raw)
-	web := newWebClient()
+	callers := make([]caller, *inFlight)
+	inParallel(*inFlight, func(at int) {
+		callers[at] = caller{etcd: c, web: newWebClient(), token: *token}
+		// The TLS handshakes come before the load, as they could take all of a short one.
+		if *total == 0 && strings.HasPrefix(steps[0].Target, "https:") {
+			callers[at].insist(steps, 0)
+		}
+	})
 	took := make([][]time.Duration, *inFlight)
 	var serial atomic.Int64
 	var failures tally
 	awaitNeighbour := startNeighbour()
 	from := time.Now()
 	inParallel(*inFlight, func(at int) {
-		own := caller{etcd: c, web: web, token: *token}
+		own := &callers[at]
 		for {
 			number, start := int(serial.Add(1)-1), time.Now()
 			if (*total > 0 && number >= *total) || (*total == 0 && start.Sub(from) >= *duration) {
