@@ -5,7 +5,8 @@ import { BUGS, type Bug } from "./bugs.ts";
 const AT_ONCE = 2;
 const HORIZON_MS = 20_000;
 const HUNT_MS = 60_000;
-const RUN_MS_MAX = 120_000;
+/** This limit only ends a run that hangs. Beside other tests, a run gets less than a tenth of a core. */
+const RUN_MS_MAX = 900_000;
 
 interface Verdict {
   readonly isCaught: boolean;
@@ -43,7 +44,7 @@ async function judge(bug: Bug): Promise<Verdict> {
     // A change of the code under test may change the course of a known seed.
     const attack = caughtBy.nemesis === undefined ? [] : ["--nemesis", caughtBy.nemesis];
     const hunted = await simulate(folder, ["--seeds", "500", "--time-ms", String(HUNT_MS), ...attack]);
-    return { ...hunted, how: `${hunted.how} (seed ${caughtBy.seed} does not catch it any more)` };
+    return { ...hunted, how: `${hunted.how} (seed ${caughtBy.seed} did not catch it: ${known.how})` };
   });
 }
 
