@@ -50,7 +50,7 @@ export const BUGS: readonly Bug[] = [
     rule: 7,
     breaks: "a request of an older term is answered",
     change: drop,
-    caughtBy: { seed: 191, nemesis: "vain transfer" },
+    caughtBy: { seed: 54, nemesis: "vain transfer" },
   },
   {
     name: "leads-without-contact",
