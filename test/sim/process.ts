@@ -55,6 +55,8 @@ export class Process implements Running {
   readonly machine: SimulatedMachine;
   /** The application above the node, in runs that include it. */
   full: FullNode | undefined;
+  /** Changes of keys that this node applied after it had acknowledged a later write. */
+  overtakenCount = 0;
   readonly transport: SimulatedTransport;
   readonly durable: Machine["log"]["image"];
   /** Faults that watch the messages which arrive here. */
@@ -359,9 +361,11 @@ export class Process implements Running {
       ledger: options.hasMachines === true ? ledger : undefined,
       now: () => scheduler.now,
     });
+    const { lag } = this.full.replica;
     fsm.changes.onChange((change) => {
       if (change.kind !== "reset" && change.table === "kv") {
         this.#changes.set(fromUtf8(change.key), { index: change.index, at: this.#world.scheduler.now });
+        if (change.index < lag.shownIndex) this.overtakenCount += 1;
       }
       this.#world.ledger.onChange(change);
     });
