@@ -364,8 +364,7 @@ test("--exclude leaves files and keys alone at any depth, and an applied sync na
   );
   expect(out + problems).not.toContain("secret");
   expect((await konsul(`${line} --check`)).code).toBe(0);
-  expect((await konsul(`${line} --exclude ex/old --check`)).problems).toContain('may mean "/old"');
-  for (const glob of ["!port", "/"]) expect((await konsul(`${line} --exclude ${glob} --yes`)).code).toBe(2);
+  for (const glob of ["!port", "/", "port\r"]) expect((await konsul(`${line} --exclude ${glob} --yes`)).code).toBe(2);
   const { applied } = JSON.parse((await konsul(`kv sync ${tree({ port: "3" })} ex --yes --json`)).out);
   expect(applied).toEqual([{ key: "ex/port", effect: "changed" }]);
 });

@@ -16,6 +16,7 @@ const PAGE_ROWS = 1000;
 const NAME_BYTES_MAX = 255;
 /** Linux allows 4,096, and the rest is for the directory's own path. */
 const PATH_BYTES_MAX = 3072;
+const ANCHOR = /^\.?\//;
 
 /** Takes a path relative to the directory or the prefix. */
 export type PathTest = (path: string) => boolean;
@@ -107,17 +108,48 @@ function skipOf(key: string, prefix: string, fields: Fields): Omit<Skipped, "key
 
 /**
  * Whether a path, or a directory in it, matches a pattern of `--exclude`. A leading slash anchors a pattern, and a
- * trailing one limits it to directories. @throws UsageError
+ * trailing one limits it to directories. `roots` are the prefixes and directories below which the paths lie, each with
+ * its final slash: a pattern may also be a full name under one of them. @throws UsageError
  */
-export function exclusionOf(patterns: readonly string[]): PathTest {
+export function exclusionOf(patterns: readonly string[], roots: readonly string[] = []): PathTest {
   const tests = patterns.map((pattern): PathTest => {
-    const core = pattern.replace(/^\.?\//, "").replace(/\/$/, "");
+    const core = withoutAnchor(pattern).replace(/\/$/, "");
     if (core === "" || core.startsWith("!"))
       throw new UsageError(`--exclude needs a pattern that is not empty and does not begin with "!"`);
-    const glob = new Bun.Glob(/^\.?\//.test(pattern) ? core : `**/${core}`);
-    return (path) => [...directoriesOf(path), ...(pattern.endsWith("/") ? [] : [path])].some((one) => glob.match(one));
+    if (/\p{Cc}/u.test(pattern))
+      throw new UsageError(printable(`--exclude "${pattern}" has a control character. Remove it, or write ? for it`));
+    const matchers = [
+      matcherOf(ANCHOR.test(pattern) ? core : `**/${core}`),
+      ...roots.flatMap((root) => fullNameMatcher(core, withoutAnchor(root)) ?? []),
+    ];
+    return (path) =>
+      [...directoriesOf(path), ...(pattern.endsWith("/") ? [] : [path])].some((one) =>
+        matchers.some((matches) => matches(one)),
+      );
   });
   return (path) => tests.some((matches) => matches(path));
+}
+
+/**
+ * Reads a pattern as a full name under `root`. Undefined: it is none. The first segment must be spelled out, or a
+ * pattern for a subdirectory would also match one level higher.
+ */
+function fullNameMatcher(core: string, root: string): PathTest | undefined {
+  if (root === "") return undefined;
+  // The root is no glob, although its name may have brackets.
+  if (core.startsWith(root)) return matcherOf(core.slice(root.length).replace(/^\/+/, ""));
+  if (!core.startsWith(root.slice(0, root.indexOf("/") + 1))) return undefined;
+  const matches = matcherOf(core);
+  return (path) => matches(root + path);
+}
+
+function matcherOf(pattern: string): PathTest {
+  const glob = new Bun.Glob(pattern);
+  return (path) => glob.match(path);
+}
+
+function withoutAnchor(name: string): string {
+  return name.replace(ANCHOR, "");
 }
 
 /** `a` and `a/b` for `a/b/c`. */

@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { keyBytes, keyText, printable } from "../../base/index.ts";
 import { CommandFailed, readOrFail, UsageError } from "../errors.ts";
 import { withProgress } from "../terminal/progress.ts";
-import type { PathTest } from "./file-keys.ts";
+import { directoriesOf, type PathTest } from "./file-keys.ts";
 
 /** No cluster stores a larger value. The agent checks its own, lower limit. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -29,6 +29,22 @@ export function realDirectory(given: string): string {
       "leads out of the current directory, or into a dot file. To allow that, give its absolute path",
     );
   return real;
+}
+
+/** The names by which patterns may refer to DIR: as it was given, and each beginning of a pattern that leads to it. */
+export function directoryNames(given: string, patterns: readonly string[]): readonly string[] {
+  const real = realDirectory(given);
+  const leadsThere = (path: string): boolean => {
+    try {
+      return path !== "" && realPath(path) === real;
+    } catch {
+      return false;
+    }
+  };
+  return [
+    normalize(`${given}/`),
+    ...patterns.flatMap(directoriesOf).flatMap((one) => (leadsThere(one) ? `${one}/` : [])),
+  ];
 }
 
 export interface Directory {

@@ -19,7 +19,7 @@ import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { keysText, type BulkChange, type Skipped } from "./bulk-change.ts";
 import { directoriesOf, directoryPrefix, exclusionOf, readFileKeys, type FileKeys } from "./file-keys.ts";
 import { PlannedChange } from "./planned-change.ts";
-import { readDirectory, type Directory } from "./read-directory.ts";
+import { directoryNames, readDirectory, type Directory } from "./read-directory.ts";
 import { showDifferences, valueFields } from "./sync-differences.ts";
 import { syncWarnings } from "./sync-warnings.ts";
 import { hasHistory, NO_UNDO } from "./undo.ts";
@@ -33,7 +33,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
   const [client, prefix] = [new Client(args), directoryPrefix(given)];
   // An unset shell variable must not empty the store.
   if (prefix === "" && args.has("prune")) throw new UsageError("--prune needs a PREFIX that is not empty");
-  const isExcluded = exclusionOf(args.all("exclude"));
+  const isExcluded = exclusionOf(args.all("exclude"), [prefix, ...directoryNames(directory, args.all("exclude"))]);
   const current = await readFileKeys(client, prefix, args.has("exclude") ? { isExcluded } : {});
   const found = await readDirectory(directory, isExcluded);
   const { plan, unwritable, notes } = await planSync(args, prefix, found, current);
