@@ -274,6 +274,11 @@ export const KV_COMMANDS: readonly Command[] = [
         value: "DURATION",
         help: "stop a command that runs longer, with its descendants; it has then failed with exit code 124 (default: no limit)",
       },
+      {
+        name: "report-as",
+        value: "NAME",
+        help: "keep this host's instance of the service NAME, which is critical while a file or a command fails",
+      },
       { ...STALE, help: "begin with one server's local keys, without a quorum" },
       { name: "once", help: "exit after the first run" },
     ],
