@@ -19,6 +19,8 @@ export interface WatchSettings {
   readonly signal?: AbortSignal | undefined;
   /** Is called for failures, which are retried: see `Failures`. */
   readonly onError?: ((error: KonsulError) => void) | undefined;
+  /** Is called for every failure that is retried, where `onError` gets only the news. `count` is 1 after a success. */
+  readonly onFailure?: ((error: KonsulError, count: number) => void) | undefined;
 }
 
 export interface BlockingQuery<State> extends WatchSettings {
@@ -35,8 +37,6 @@ export interface BlockingQuery<State> extends WatchSettings {
   readonly from?: "consistent" | "consistent-or-stale" | "stale" | number | undefined;
   /** Further parameters of each query that has an index. */
   readonly whileBlocking?: Parameters;
-  /** Is called for every failure that is retried, where `onError` gets only the news. */
-  readonly onFailure?: ((error: KonsulError) => void) | undefined;
   /** Whether to repeat the query every few seconds instead of holding a connection. */
   readonly isPolled?: (() => boolean) | undefined;
 }
@@ -59,7 +59,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
   let consistent = from !== "stale";
   let cluster: string | null = null;
   let waitMsMax = Infinity;
-  const failures = new Failures(onError);
+  const failures = new Failures(onError, query.onFailure);
   while (!isAborted(signal)) {
     let reading: Reading<State> | undefined;
     try {
@@ -88,7 +88,6 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;
       if (from === "consistent-or-stale" && mayLackQuorum(error)) consistent = false;
-      query.onFailure?.(error);
       failures.add(error);
       await sleep(backoffMs(failures.count), signal);
       continue;

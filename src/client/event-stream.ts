@@ -26,7 +26,7 @@ export async function* followEvents(transport: Transport, query: EventQuery): As
   const { scope, signal, onError } = query;
   const silenceMs = KEEP_ALIVE_MS + transport.options.attemptMs;
   let last = query.after;
-  const failures = new Failures(onError);
+  const failures = new Failures(onError, query.onFailure);
   while (!isAborted(signal)) {
     let failure = new KonsulError("unreachable", "The agent ended the event stream");
     let isTokenGone = false;

@@ -5,11 +5,13 @@ import { LoginError, TokenError } from "./token.ts";
 /** The failures in a row of work that is retried. It reports the first, and the first that needs an operator. */
 export class Failures<Failure extends Error> {
   readonly #onError: ((error: Failure) => void) | undefined;
+  readonly #onFailure: ((error: Failure, count: number) => void) | undefined;
   #count = 0;
   #hasReportedLasting = false;
 
-  constructor(onError: ((error: Failure) => void) | undefined) {
+  constructor(onError: ((error: Failure) => void) | undefined, onFailure?: (error: Failure, count: number) => void) {
     this.#onError = onError;
+    this.#onFailure = onFailure;
   }
 
   get count(): number {
@@ -20,6 +22,7 @@ export class Failures<Failure extends Error> {
     const isNews = !this.#hasReportedLasting && isLasting(error);
     this.#count += 1;
     this.#hasReportedLasting ||= isNews;
+    this.#onFailure?.(error, this.#count);
     if (isNews || this.#count === 1) this.#onError?.(error);
   }
 

@@ -73,7 +73,7 @@ class Wait {
 
   constructor(request: LockRequest) {
     this.#request = request;
-    this.#failures = new Failures(request.onError);
+    this.#failures = new Failures(request.onError, request.onFailure);
     this.#deadline = performance.now() + request.waitMs;
   }
 
