@@ -79,9 +79,10 @@ export class Attempts {
   async send(request: Prepared): Promise<Reply> {
     const scope = new Scope(request.signal, this.#options.signal);
     try {
-      const reply = await this.#read(request, await this.#open(request, scope), scope);
-      if (!(await this.#hasNewToken(request, reply.status, scope))) return reply;
-      return await this.#read(request, await this.#open(request, scope), scope);
+      for (let left = this.#replacementsMax; ; left -= 1) {
+        const reply = await this.#read(request, await this.#open(request, scope), scope);
+        if (left === 0 || !(await this.#hasNewToken(request, reply.status, scope))) return reply;
+      }
     } finally {
       scope.close();
     }
@@ -91,7 +92,7 @@ export class Attempts {
     const scope = new Scope(request.signal, this.#options.signal);
     try {
       let opened = await this.#open(request, scope);
-      if (!opened.response.ok) {
+      for (let left = this.#replacementsMax; left > 0 && !opened.response.ok; left -= 1) {
         const reply = await this.#read(request, opened, scope);
         if (!(await this.#hasNewToken(request, reply.status, scope))) throw errorOf(reply);
         opened = await this.#open(request, scope);
@@ -119,10 +120,15 @@ export class Attempts {
     return credentials === undefined ? secretOf(token, signal, attemptMs) : credentials.secret(signal);
   }
 
+  get #replacementsMax(): number {
+    return this.#options.credentials?.replacementsMax ?? 1;
+  }
+
   /** Whether an agent has denied a request that may be repeated, and its token has been replaced. */
   async #hasNewToken({ own, secret, isUnknown }: Prepared, status: number, scope: Scope): Promise<boolean> {
     if ((status !== 401 && status !== 403) || own !== undefined) return false;
     if (status === 401) this.#options.credentials?.onUnknown(secret);
+    else this.#options.credentials?.onDenied?.(secret);
     // A login has its own time limit.
     return isUnknown !== true && (await this.secret(scope.limit(Infinity).signal)) !== secret;
   }

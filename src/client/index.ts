@@ -10,4 +10,6 @@ export { followPrefix, keyPages } from "./key-pages.ts";
 export { Lock, type LockRequest } from "./lock.ts";
 export { asDeclared, errorOf, withQuery, type Reply } from "./reply.ts";
 export { mayBeApplied } from "./retry.ts";
+export { sleep } from "./scope.ts";
+export type { Credentials } from "./token.ts";
 export { Transport, type AgentRequest } from "./transport.ts";

@@ -8,10 +8,14 @@ export type TokenSource = string | (() => string | undefined | Promise<string | 
 
 /** A source of tokens that can replace one that is gone. */
 export interface Credentials {
+  /** How often one attempt is repeated with a new token. Default: once. */
+  readonly replacementsMax?: number;
   /** @throws KonsulError, or the reason of the signal */
   secret(signal: AbortSignal | undefined): Promise<string | undefined>;
   /** An agent has said that this token was deleted or has expired. */
   onUnknown(secret: string | undefined): void;
+  /** An agent has said that this token lacks a permission. */
+  onDenied?(secret: string | undefined): void;
 }
 
 /** The function in an option failed, so no request was sent. It is retried, because the source of the token may recover. */

@@ -10,18 +10,19 @@ import {
   mayBeApplied,
   Transport,
   type AgentRequest,
+  type Credentials,
   type Reply,
 } from "../../client/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { fetchAs } from "./client-certificate.ts";
 import { connectionOf, type Connection } from "./connection.ts";
 import { toRecord } from "./json-record.ts";
-import { CLUSTER_PROBE, LoginSender } from "./login-sender.ts";
+import { addressOf, CLUSTER_PROBE, LoginSender } from "./login-sender.ts";
 import { bypassProxyForLoopback } from "./proxy.ts";
+import type { RenewedToken } from "./renewed-token.ts";
 import type { ResponseOf } from "./response-of.ts";
-import { clusterOf, readLogins } from "./saved-logins.ts";
+import { clusterOf } from "./saved-logins.ts";
 import { staleAdvice } from "./stale-advice.ts";
 import { noResponse } from "./unreachable.ts";
 
@@ -42,6 +43,8 @@ export type ApiResponse<Success = unknown> = Pick<Reply, "status" | "headers" | 
 interface LoginInUse {
   readonly address: string;
   readonly secret: string;
+  /** This secret, and later those of its successors. */
+  readonly credentials: Credentials;
 }
 
 /**
@@ -52,26 +55,45 @@ interface LoginInUse {
 export class Client {
   /** For watches, lists and locks. Its errors go through `toCommandError`. */
   readonly transport: Transport;
-  readonly #args: ParsedArgs;
   readonly #connection: Connection;
-  readonly #logins: LoginSender;
+  readonly #logins: LoginSender | undefined;
 
-  constructor(args: ParsedArgs) {
+  /** A connection and its logins come only from `in`. */
+  constructor(source: ParsedArgs | Connection, logins?: LoginSender) {
     bypassProxyForLoopback();
-    this.#args = args;
-    this.#connection = connectionOf(args);
-    const { addresses, token, datacenter, timeoutMs, certificate } = this.#connection;
+    this.#connection = "addresses" in source ? source : connectionOf(source);
+    const { addresses, token, datacenter, timeoutMs, tls } = this.#connection;
     const send = async (url: string, init: RequestInit): Promise<Response> =>
-      fetchAs(certificate, url, { ...init, keepalive: false, ...this.#tls() });
-    this.#logins = new LoginSender(token === undefined ? readLogins() : [], send);
-    const withLogin = async (url: string, init: RequestInit): Promise<Response> =>
-      this.#logins.send(this.#addressOf(url), url, init);
-    this.transport = new Transport({ addresses, token, datacenter, timeoutMs, attemptMs: timeoutMs, fetch: withLogin });
+      tls.fetch(url, { ...init, keepalive: false });
+    this.#logins = token === undefined ? (logins ?? LoginSender.at(addresses, send)) : undefined;
+    this.transport = new Transport({
+      addresses,
+      token: undefined,
+      credentials: this.#token,
+      datacenter,
+      timeoutMs,
+      attemptMs: timeoutMs,
+      fetch: async (url, init) => this.#logins?.send(url, init) ?? send(url, init),
+    });
   }
 
-  /** A client of this datacenter, through the same agents. Undefined: that of this client. */
-  in(datacenter: string | undefined): Client {
-    return datacenter === undefined ? this : new Client(this.#args.with("datacenter", datacenter));
+  /**
+   * A client of this datacenter, through the same agents. Undefined: that of this client. It reads no file, and shares
+   * this client's credentials, unless it gets a token of its own.
+   */
+  in(datacenter: string | undefined, token = this.#connection.token): Client {
+    if (datacenter === undefined) return this;
+    return new Client({ ...this.#connection, datacenter, token }, this.#logins);
+  }
+
+  /** By default a token is replaced only if it is invalid. */
+  replaceTokenWhenDenied(): void {
+    if (this.#token !== undefined) this.#token.isReplacedWhenDenied = true;
+  }
+
+  /** How often a rejected token has been replaced, from its file or by a new login. */
+  get tokenChangeCount(): number {
+    return this.#token?.changeCount ?? 0;
   }
 
   get addresses(): readonly string[] {
@@ -80,17 +102,18 @@ export class Client {
 
   /** A flag or variable gives a token, or with an empty value says to send none. */
   get givenToken(): string | undefined {
-    return this.#connection.token;
+    return this.#connection.token?.current;
   }
 
   /** The saved login that requests to the first reachable agent carry. */
   async savedLogin(): Promise<LoginInUse | undefined> {
-    if (!this.addresses.some((address) => this.#logins.knows(address))) return undefined;
+    if (this.#logins === undefined) return undefined;
     const reply = await this.#send({ path: CLUSTER_PROBE, shouldRetry: this.retryPolicy() });
     if (isTransientStatus(reply.status)) throw failure(reply);
-    const address = this.#addressOf(reply.url);
-    const login = this.#logins.loginAt(address, clusterOf(reply.headers));
-    return login && { address, secret: login.secret };
+    const address = addressOf(reply.url, this.addresses);
+    const cluster = clusterOf(reply.headers);
+    const login = this.#logins.loginAt(address, cluster);
+    return login && { address, secret: login.secret, credentials: this.#logins.credentialsAt(address, cluster) };
   }
 
   /** Longest wait for a response. */
@@ -178,14 +201,8 @@ export class Client {
     }
   }
 
-  #addressOf(url: string): string {
-    return this.#connection.addresses.find((address) => url.startsWith(`${address}/`)) ?? "";
-  }
-
-  #tls(): { readonly tls?: Bun.TLSOptions } {
-    const { tls, serverName } = this.#connection;
-    const all = serverName === undefined ? tls : { ...tls, serverName };
-    return Object.keys(all).length === 0 ? {} : { tls: all };
+  get #token(): RenewedToken | undefined {
+    return this.#connection.token ?? this.#logins?.token;
   }
 }
 

@@ -1,30 +1,24 @@
-import { statSync } from "node:fs";
-import { ANY_ANCHOR, messageOf, type Result } from "../../base/index.ts";
+import { ANY_ANCHOR, messageOf } from "../../base/index.ts";
 import { isValidToken, parseAddresses } from "../../client/index.ts";
-import {
-  certificatesIn,
-  parseDuration,
-  readCertificates,
-  readPrivateKey,
-  readSingleToken,
-} from "../../config/index.ts";
+import { certificatesIn, parseDuration, readCertificates, readPrivateKey } from "../../config/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError, valueOrFail } from "../errors.ts";
 import { inputPath } from "../input.ts";
-import type { ClientCertificate } from "./client-certificate.ts";
+import { readCredential, tokenInFile } from "./credential-files.ts";
+import { RenewedTls } from "./renewed-tls.ts";
+import { RenewedToken } from "./renewed-token.ts";
 
 /** How to reach an agent, from the common flags and their environment variables. */
 export interface Connection {
   /** Tried in this order until one responds. */
   readonly addresses: readonly string[];
-  readonly token: string | undefined;
+  /** Undefined: no flag or variable gives one. */
+  readonly token: RenewedToken | undefined;
   /** Undefined: the agent's own. */
   readonly datacenter: string | undefined;
   /** Maximum wait for a response, or for a leader. */
   readonly timeoutMs: number;
-  readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
-  readonly certificate: ClientCertificate | undefined;
-  readonly serverName: string | undefined;
+  readonly tls: RenewedTls;
 }
 
 const TLS_FILES = [
@@ -42,17 +36,8 @@ export function connectionOf(args: ParsedArgs): Connection {
   if (datacenter === "") throw new UsageError("--datacenter must not be empty");
   const addresses = addressesOf(args);
   const token = tokenOf(args);
-  const tls = tlsOf(args);
   const source = args.one("client-cert") ?? `${process.env["KONSUL_CLIENT_CERT"]} (KONSUL_CLIENT_CERT)`;
-  return {
-    datacenter,
-    addresses,
-    token,
-    timeoutMs: timeout.value,
-    tls,
-    certificate: tls.cert === undefined ? undefined : { pem: tls.cert, source },
-    serverName: args.one("tls-server-name"),
-  };
+  return { datacenter, addresses, token, timeoutMs: timeout.value, tls: new RenewedTls(() => tlsOf(args), source) };
 }
 
 /** With a CA or a client certificate, an address without a scheme is HTTPS: the token must not travel in clear text. @throws UsageError */
@@ -66,29 +51,12 @@ export function addressesOf(args: ParsedArgs): readonly string[] {
   }
 }
 
-function tokenOf(args: ParsedArgs): string | undefined {
+function tokenOf(args: ParsedArgs): RenewedToken | undefined {
   const file = args.one("token-file");
-  if (file === undefined || args.has("token")) {
-    const token = args.one("token") ?? process.env["KONSUL_TOKEN"]?.trim();
-    return token === undefined ? undefined : checkToken(token, args.has("token") ? "--token" : "KONSUL_TOKEN");
-  }
-  return readOnce(file, "--token-file", readSingleToken);
-}
-
-/** By source and path. A command may connect several times, but a pipe can be read only once. */
-const piped = new Map<string, string>();
-
-/** @throws CommandFailed */
-function readOnce(
-  given: string,
-  source: string,
-  read: (path: string, source: string) => Result<string, string>,
-): string {
-  const path = inputPath(given);
-  const key = `${source} ${path}`;
-  const content = piped.get(key) ?? valueOrFail(read(path, source));
-  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) piped.set(key, content);
-  return content;
+  if (file !== undefined && !args.has("token")) return tokenInFile(inputPath(file), "--token-file");
+  const token = args.one("token") ?? process.env["KONSUL_TOKEN"]?.trim();
+  if (token === undefined) return undefined;
+  return RenewedToken.fixed(checkToken(token, args.has("token") ? "--token" : "KONSUL_TOKEN"));
 }
 
 /** @throws UsageError */
@@ -97,17 +65,19 @@ export function checkToken(token: string, source: string): string {
   throw new UsageError(`${source} must be a token of visible ASCII characters`);
 }
 
-function tlsOf(args: ParsedArgs): Connection["tls"] {
+function tlsOf(args: ParsedArgs): Bun.TLSOptions {
   const files = TLS_FILES.flatMap(({ option, flag, variable, read }) => {
     const [given, source] =
       args.one(flag) === undefined ? [process.env[variable], variable] : [args.one(flag), `--${flag}`];
     if (given === undefined || given === "") return [];
     const isText = given.includes("-----BEGIN");
     if (isText && option !== "ca") throw new UsageError(`${source} must name a file: it holds PEM text`);
-    return [[option, isText ? valueOrFail(certificatesIn(given, source)) : readOnce(given, source, read)] as const];
+    const pem = isText ? valueOrFail(certificatesIn(given, source)) : readCredential(inputPath(given), source, read);
+    return [[option, pem] as const];
   });
-  const tls: Connection["tls"] = Object.fromEntries(files);
+  const tls: Bun.TLSOptions = Object.fromEntries(files);
   if ((tls.cert === undefined) !== (tls.key === undefined))
     throw new UsageError("--client-cert and --client-key must be used together");
-  return tls.ca === undefined ? tls : { ...tls, ...ANY_ANCHOR };
+  const serverName = args.one("tls-server-name");
+  return { ...tls, ...(tls.ca !== undefined && ANY_ANCHOR), ...(serverName !== undefined && { serverName }) };
 }

@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
-import { isObject } from "../../base/index.ts";
+import { isObject, messageOf } from "../../base/index.ts";
 import { isValidToken } from "../../client/index.ts";
 import { readErrorReason } from "../../config/index.ts";
+import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { listIn, toRecord } from "./json-record.ts";
 
@@ -33,6 +34,17 @@ let hasWarned = false;
 export function readLogins(): readonly SavedLogin[] {
   const file = loginsFile();
   if (file === undefined || !existsSync(file)) return [];
+  try {
+    return loginsIn(file);
+  } catch (cause) {
+    if (!hasWarned) say.warn(`${messageOf(cause)}. Delete the file, or log in again`);
+    hasWarned = true;
+    return [];
+  }
+}
+
+/** @throws CommandFailed, also if the file is missing */
+export function loginsIn(file: string): readonly SavedLogin[] {
   let problem = "it is damaged";
   try {
     const content = toRecord(readFileSync(file));
@@ -41,9 +53,7 @@ export function readLogins(): readonly SavedLogin[] {
   } catch (cause) {
     if (cause instanceof Error && "syscall" in cause) problem = readErrorReason(cause);
   }
-  if (!hasWarned) say.warn(`The saved logins in ${file} are ignored: ${problem}. Delete the file, or log in again`);
-  hasWarned = true;
-  return [];
+  throw new CommandFailed(`The saved logins in ${file} are ignored: ${problem}`);
 }
 
 /** The ID of the cluster that sent a response. It stays the same after a restore or a recovery. */

@@ -1,8 +1,9 @@
 import { isObject, parseExact } from "../../base/index.ts";
 import { ConnectionError, isTransientStatus } from "../../client/index.ts";
 import { warnIfPending } from "../agent-api/client.ts";
-import { demandsCertificate, fetchAs } from "../agent-api/client-certificate.ts";
+import { demandsCertificate } from "../agent-api/client-certificate.ts";
 import { bypassProxyForLoopback, proxyAdvice } from "../agent-api/proxy.ts";
+import { RenewedTls } from "../agent-api/renewed-tls.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import { DEFAULT_ADDRESS, targetOf, type Target, type TargetFlags } from "./target.ts";
@@ -26,6 +27,13 @@ export interface ConsulResponse {
   readonly value: unknown;
 }
 
+interface Outgoing {
+  /** The header that carries the token in this API. */
+  readonly tokenHeader: string;
+  readonly init: Omit<RequestInit, "headers"> & { readonly headers?: Readonly<Record<string, string>> };
+  readonly timeoutMs?: number | undefined;
+}
+
 const SHOWN = 200;
 
 /**
@@ -38,12 +46,14 @@ export class ConsulClient {
   readonly #origin: string;
   readonly #socket: string | undefined;
   readonly #target: Target;
+  readonly #tls: RenewedTls;
 
   /** @throws CommandFailed, UsageError */
   constructor(target: TargetFlags | Target) {
     bypassProxyForLoopback();
     this.#target = "address" in target ? target : targetOf(target);
-    const { address } = this.#target;
+    const { address, tls } = this.#target;
+    this.#tls = tls instanceof RenewedTls ? tls : new RenewedTls(() => tls);
     this.#socket = address.startsWith("unix://") ? address.slice("unix://".length) : undefined;
     this.base = address.replace(/\/+$/, "");
     this.#origin = this.#socket === undefined ? this.base : "http://localhost";
@@ -83,27 +93,25 @@ export class ConsulClient {
 
   /** A call of etcd's API, which an agent with `etcd.port` serves too. It must be safe to repeat. @throws Unreachable */
   async postToEtcdApi(path: string, body: string): Promise<{ readonly status: number; readonly text: string }> {
-    const token = this.#target.headers["X-Consul-Token"];
-    const headers = token === undefined ? {} : { authorization: token };
-    return this.#readBody(await this.#send(`/v3/${path}`, { method: "POST", headers, body }));
+    const init = { method: "POST", body };
+    return this.#readBody(await this.#send(`/v3/${path}`, { tokenHeader: "Authorization", init }));
   }
 
   /** An object of Konsul's own API. Undefined: it cannot be read, as from Consul. */
   async readNative(path: string): Promise<Readonly<Record<string, unknown>> | undefined> {
-    const { headers, query } = this.#target;
+    const { query } = this.#target;
     const search = new URLSearchParams({
       consistent: "true",
       ...(query["dc"] === undefined ? {} : { dc: query["dc"] }),
     });
-    const token = headers["X-Consul-Token"];
-    const init = { headers: token === undefined ? {} : { "X-Konsul-Token": token } };
-    const response = await this.#send(`${path}?${search.toString()}`, init).catch(() => undefined);
+    const request = { tokenHeader: "X-Konsul-Token", init: { method: "GET" } };
+    const response = await this.#send(`${path}?${search.toString()}`, request).catch(() => undefined);
     const body: unknown = await response?.json().catch(() => undefined);
     return response?.status === 200 && isObject(body) ? body : undefined;
   }
 
   async demandsCertificate(): Promise<boolean> {
-    return demandsCertificate(`${this.#origin}/v1/status/peers`, this.#target.tls);
+    return demandsCertificate(`${this.#origin}/v1/status/peers`, this.#tls.options);
   }
 
   async #readBody(response: Response): Promise<{ status: number; headers: Headers; text: string }> {
@@ -134,22 +142,41 @@ export class ConsulClient {
       [values].flat().map((value): [string, string] => [name, value]),
     );
     const text = new URLSearchParams(pairs).toString();
-    return this.#send(`/v1/${path}${text === "" ? "" : `?${text}`}`, {
+    const init = {
       method,
       headers: this.#target.headers,
       // The runtime retries a request when a kept-alive connection breaks. A retried check-and-set would conflict
       // with its own write.
       keepalive: method === "GET",
       ...(body === undefined ? {} : { body }),
-      ...(timeoutMs === undefined ? {} : { signal: AbortSignal.timeout(timeoutMs) }),
+    };
+    return this.#send(`/v1/${path}${text === "" ? "" : `?${text}`}`, {
+      tokenHeader: "X-Consul-Token",
+      init,
+      timeoutMs,
     });
   }
 
-  async #send(target: string, init: RequestInit): Promise<Response> {
+  /** Repeats a request whose token is invalid and has a successor. Such a request has changed nothing. */
+  async #send(target: string, { tokenHeader, init, timeoutMs }: Outgoing): Promise<Response> {
+    const { token } = this.#target;
+    for (;;) {
+      const secret = await token?.secret(undefined);
+      const headers = { ...init.headers, ...(secret !== undefined && { [tokenHeader]: secret }) };
+      const signal = timeoutMs === undefined ? null : AbortSignal.timeout(timeoutMs);
+      const response = await this.#sendOnce(target, { ...init, headers, signal });
+      if (token === undefined || (response.status !== 401 && response.status !== 403)) return response;
+      const { status, text } = await this.#readBody(response);
+      // Consul's API has one status for an invalid token and for a missing permission.
+      if (status === 401 || text.includes("ACL not found")) token.onUnknown(secret);
+      if ((await token.secret(undefined)) === secret) return new Response(text, response);
+    }
+  }
+
+  async #sendOnce(target: string, init: RequestInit): Promise<Response> {
     try {
-      const { tls, certificate } = this.#target;
       const socket = this.#socket === undefined ? {} : { unix: this.#socket };
-      return await fetchAs(certificate, `${this.#origin}${target}`, { ...init, tls, ...socket });
+      return await this.#tls.fetch(`${this.#origin}${target}`, { ...init, ...socket });
     } catch (cause) {
       const hint = this.base.endsWith(DEFAULT_ADDRESS)
         ? ". If you started it with konsul agent: CONSUL_HTTP_ADDR=http://127.0.0.1:8888"

@@ -1,10 +1,13 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { ANY_ANCHOR, truthOf } from "../../base/index.ts";
-import { readCertificates, readPrivateKey, readSingleToken } from "../../config/index.ts";
-import type { ClientCertificate } from "../agent-api/client-certificate.ts";
+import type { Credentials } from "../../client/index.ts";
+import { readCertificates, readPrivateKey } from "../../config/index.ts";
 import { checkToken } from "../agent-api/connection.ts";
-import { readOrFail, UsageError, valueOrFail } from "../errors.ts";
+import { readCredential, tokenInFile } from "../agent-api/credential-files.ts";
+import { RenewedTls } from "../agent-api/renewed-tls.ts";
+import { RenewedToken } from "../agent-api/renewed-token.ts";
+import { readOrFail, UsageError } from "../errors.ts";
 
 export const DEFAULT_ADDRESS = "127.0.0.1:8500";
 
@@ -30,8 +33,8 @@ export interface Target {
   /** A URL, or `unix://PATH`. */
   readonly address: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly tls: Bun.TLSOptions;
-  readonly certificate?: ClientCertificate;
+  readonly token?: Credentials | undefined;
+  readonly tls: RenewedTls | Bun.TLSOptions;
   readonly query: Readonly<Record<string, string>>;
 }
 
@@ -49,7 +52,10 @@ interface Given {
 }
 
 /** The target that the flags and the variables of Consul name. @throws CommandFailed, UsageError */
-export function targetOf(flags: TargetFlags, environment: NodeJS.ProcessEnv = process.env): Target {
+export function targetOf(
+  flags: TargetFlags,
+  environment: NodeJS.ProcessEnv = process.env,
+): Target & { readonly tls: RenewedTls } {
   const variable = (name: string): string | undefined => {
     const value = environment[`CONSUL_${name}`]?.trim() ?? "";
     return value === "" ? undefined : value;
@@ -72,16 +78,13 @@ export function targetOf(flags: TargetFlags, environment: NodeJS.ProcessEnv = pr
   const login = variable("HTTP_AUTH");
   const datacenter = flags.one("datacenter");
   const [namespace, partition] = [given("namespace", "NAMESPACE"), given("partition", "PARTITION")];
-  const tls = tlsOf(given);
+  const rejectUnauthorized = isOn("HTTP_SSL_VERIFY", true);
   const source = given("client-cert", "CLIENT_CERT")?.value ?? "";
   return {
-    ...(typeof tls.cert === "string" ? { certificate: { pem: tls.cert, source } } : {}),
     address: address.includes("://") ? address : `${isSecure ? "https" : "http"}://${address}`,
-    headers: {
-      ...(token === undefined ? {} : { "X-Consul-Token": token }),
-      ...(login === undefined ? {} : { Authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
-    },
-    tls: { ...tls, rejectUnauthorized: isOn("HTTP_SSL_VERIFY", true) },
+    headers: login === undefined ? {} : { Authorization: `Basic ${Buffer.from(login).toString("base64")}` },
+    token,
+    tls: new RenewedTls(() => ({ ...tlsOf(given), rejectUnauthorized }), source),
     query: {
       ...(datacenter === undefined ? {} : { dc: datacenter }),
       ...(flags.has("stale") ? { stale: "" } : {}),
@@ -94,11 +97,12 @@ export function targetOf(flags: TargetFlags, environment: NodeJS.ProcessEnv = pr
 
 type Find = (flag: string, name: string) => Given | undefined;
 
-function tokenOf(flags: TargetFlags, given: Find): string | undefined {
+function tokenOf(flags: TargetFlags, given: Find): RenewedToken | undefined {
   const file = flags.one("token") !== undefined ? undefined : given("token-file", "HTTP_TOKEN_FILE");
-  if (file !== undefined) return valueOrFail(readSingleToken(file.value, file.source));
+  if (file !== undefined) return tokenInFile(file.value, file.source);
   const token = given("token", "HTTP_TOKEN");
-  return token === undefined || token.value === "" ? undefined : checkToken(token.value, token.source);
+  if (token === undefined || token.value === "") return undefined;
+  return RenewedToken.fixed(checkToken(token.value, token.source));
 }
 
 function tlsOf(given: Find): Bun.TLSOptions {
@@ -108,8 +112,8 @@ function tlsOf(given: Find): Bun.TLSOptions {
   const serverName = given("tls-server-name", "TLS_SERVER_NAME");
   return {
     ...(authorities.length === 0 ? {} : { ca: [...authorities], ...ANY_ANCHOR }),
-    ...(cert === undefined ? {} : { cert: valueOrFail(readCertificates(cert.value, cert.source)) }),
-    ...(key === undefined ? {} : { key: valueOrFail(readPrivateKey(key.value, key.source)) }),
+    ...(cert === undefined ? {} : { cert: readCredential(cert.value, cert.source, readCertificates) }),
+    ...(key === undefined ? {} : { key: readCredential(key.value, key.source, readPrivateKey) }),
     ...(serverName === undefined ? {} : { serverName: serverName.value }),
   };
 }
@@ -117,9 +121,9 @@ function tlsOf(given: Find): Bun.TLSOptions {
 /** The certificates of one file, or of all files in a directory. */
 function caCertificatesOf(given: Find): readonly string[] {
   const file = given("ca-file", "CACERT");
-  if (file !== undefined) return [valueOrFail(readCertificates(file.value, file.source))];
+  if (file !== undefined) return [readCredential(file.value, file.source, readCertificates)];
   const directory = given("ca-path", "CAPATH");
   if (directory === undefined) return [];
   const names = readOrFail(directory.value, () => readdirSync(directory.value));
-  return names.map((name) => valueOrFail(readCertificates(join(directory.value, name), directory.source)));
+  return names.map((name) => readCredential(join(directory.value, name), directory.source, readCertificates));
 }

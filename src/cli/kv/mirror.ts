@@ -2,8 +2,10 @@ import { messageOf, plural, printable } from "../../base/index.ts";
 import { BulkError, Run } from "../../bulk/index.ts";
 import { withQuery } from "../../client/index.ts";
 import { Client, failure, toCommandError } from "../agent-api/client.ts";
+import { tokenInFile } from "../agent-api/credential-files.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
+import { inputPath } from "../input.ts";
 import { say } from "../terminal/messages.ts";
 import { BulkChange, effectsText, keysText, skippedText } from "./bulk-change.ts";
 import { directoryPrefix, exclusionOf } from "./file-keys.ts";
@@ -40,20 +42,11 @@ function mirrorOf(args: ParsedArgs): Mirror {
   if ([from, to].some((prefix) => RECORDS.startsWith(prefix) || prefix.startsWith(RECORDS)))
     throw new UsageError(`A prefix must not be empty, or overlap ${RECORDS}`);
   const copy = { client: new Client(args), prefix: to };
-  const source = { client: sourceClient(args.with("datacenter", name)), prefix: from };
-  const patterns = [...new Set(args.all("exclude"))].toSorted();
-  return { name, source, copy, patterns, isExcluded: exclusionOf(patterns) };
-}
-
-function sourceClient(args: ParsedArgs): Client {
   const tokenFile = args.one("from-token-file");
-  if (tokenFile === undefined) return new Client(args);
-  try {
-    return new Client(args.without("token").with("token-file", tokenFile));
-  } catch (cause) {
-    if (!(cause instanceof CommandFailed)) throw cause;
-    throw new CommandFailed(cause.message.replace("--token-file", "--from-token-file"));
-  }
+  const token = tokenFile === undefined ? undefined : tokenInFile(inputPath(tokenFile), "--from-token-file");
+  const source = { client: copy.client.in(name, token), prefix: from };
+  const patterns = [...new Set(args.all("exclude"))].toSorted();
+  return { name, source, copy, patterns, isExcluded: exclusionOf(patterns, [from, to]) };
 }
 
 async function once(args: ParsedArgs, sides: Mirror): Promise<number> {
@@ -86,20 +79,16 @@ async function once(args: ParsedArgs, sides: Mirror): Promise<number> {
   return change.report(client, { mirrored: change.run.keyCount, needs_confirmation: needed }, notes);
 }
 
-async function follow(args: ParsedArgs, first: Mirror): Promise<never> {
+async function follow(args: ParsedArgs, sides: Mirror): Promise<never> {
   const service = new MirrorService(args.one("service"));
   const leftOut = new LeftOutLog();
-  let sides = first;
-  for (let hasFailed = false; ;) {
+  for (const { client } of [sides.source, sides.copy]) client.replaceTokenWhenDenied();
+  for (;;) {
     try {
-      // A token may have been replaced.
-      if (hasFailed) sides = mirrorOf(args);
-      hasFailed = false;
       await service.check(sides.copy.client);
       await passAndWait(sides, service, leftOut);
     } catch (cause) {
       if (cause instanceof UsageError || !(cause instanceof CommandFailed || cause instanceof BulkError)) throw cause;
-      hasFailed = true;
       await service.tell(sides.copy.client, "retrying", `Retrying: ${messageOf(cause)}`);
       await Bun.sleep(RETRY_MS);
     }

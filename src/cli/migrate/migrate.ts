@@ -164,13 +164,11 @@ function sourceOf(args: ParsedArgs, address: string): ConsulClient {
 
 /** The first of the configured agents that responds. */
 async function destinationOf(args: ParsedArgs): Promise<ConsulClient> {
-  const { addresses: given, token, tls, serverName, timeoutMs } = connectionOf(args);
+  const { addresses: given, token, tls, timeoutMs } = connectionOf(args);
   const login = await new Client(args).savedLogin();
   const addresses = login === undefined ? given : [login.address];
-  const secret = token ?? login?.secret;
-  const headers = secret === undefined ? {} : { "X-Consul-Token": secret };
-  const secure = { ...tls, ...(serverName === undefined ? {} : { serverName }) };
-  const clientOf = (address: string) => new ConsulClient({ address, headers, tls: secure, query: {} });
+  const target = { headers: {}, token: token ?? login?.credentials, tls, query: {} };
+  const clientOf = (address: string) => new ConsulClient({ ...target, address });
   for (const address of addresses.slice(0, -1)) {
     const client = clientOf(address);
     const responds = client.request("status/leader", { timeoutMs });
