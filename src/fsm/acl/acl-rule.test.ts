@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { forSeeds } from "../../../test/fuzz.ts";
 import { isAllowed, type AclCapability, type AclMatch, type AclNeed, type AclRule } from "./acl-rule.ts";
 
 function kv(kind: AclMatch["kind"], pattern: string, ...capabilities: readonly AclCapability[]): AclRule {
@@ -60,7 +61,32 @@ describe("rules of policies", () => {
     expect(may(rules, "list", { prefix: "a/c/x" })).toBe(false);
     expect(may(rules, "list", { prefix: "a/d" })).toBe(true);
     expect(may(rules, "list", { prefix: "" })).toBe(false);
-    expect(may([kv("glob", "a/*", "list")], "list", { prefix: "a/" })).toBe(false);
+  });
+
+  test("a glob that ends with a star grants each prefix that it matches, unless a denial touches it", () => {
+    const grant = kv("glob", "*/prod/*", "list");
+    const granted = (...rules) =>
+      ["", "shop/", "shop/prod", "shop/prod/", "shop/prod/db/"].filter((prefix) => may(rules, "list", { prefix }));
+    expect(granted(grant)).toEqual(["shop/prod/", "shop/prod/db/"]);
+    expect(granted(grant, kv("exact", "shop/prod/key", "deny"))).toEqual(["shop/prod/db/"]);
+    expect(granted(kv("glob", "*/prod/", "list"), kv("exact", "shop/prod/*", "list"))).toEqual([]);
+  });
+
+  test("with random rules, a granted prefix contains no name that is denied", async () => {
+    const namesUpTo = (length) =>
+      length === 0 ? [""] : ["", ...namesUpTo(length - 1).flatMap((name) => ["a", "/", "*"].map((end) => name + end))];
+    const names = namesUpTo(4);
+    let byGlobCount = 0;
+    await forSeeds(500, async (random) => {
+      const rules = Array.from({ length: random.between(1, 4) }, () =>
+        kv(random.pick(["glob", "glob", "prefix", "exact"]), random.pick(names), random.pick(["read", "read", "deny"])),
+      );
+      const denied = names.filter((exact) => !may(rules, "read", { exact }));
+      const granted = names.filter((prefix) => may(rules, "read", { prefix }));
+      expect(granted.filter((prefix) => denied.some((name) => name.startsWith(prefix)))).toEqual([]);
+      if (granted.length > 0 && rules.every(({ match }) => match.kind === "glob")) byGlobCount += 1;
+    });
+    expect(byGlobCount).toBeGreaterThan(0);
   });
 
   test("who may administer may read", () => {

@@ -95,7 +95,9 @@ export function* beginningsIn(rules: readonly AclRule[], resource: AclResource):
 
 function covers({ kind, pattern }: AclMatch, scope: AclNeed["scope"]): boolean {
   if ("exact" in scope) return matches({ kind, pattern }, scope.exact);
-  return kind === "prefix" && scope.prefix.startsWith(pattern);
+  // What such a pattern matches, it also matches with any text appended.
+  const isOpenEnded = kind === "prefix" || (kind === "glob" && pattern.endsWith("*"));
+  return isOpenEnded && matches({ kind, pattern }, scope.prefix);
 }
 
 /** Errs on the side of touching: a glob is taken for everything that begins as it does. */
