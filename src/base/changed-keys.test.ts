@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { changedKeys, hasUndo } from "./changed-keys.ts";
+import { changedKeys, environmentsInTurn, hasUndo } from "./changed-keys.ts";
 
 /** The changes between these values of one key, newest first. Null: the key does not exist. */
 function changesOf(key, values, isLatest = true) {
@@ -33,4 +33,12 @@ test("a key that has changed since has no undo", () => {
 test("keys keep their order", () => {
   const [newer, older] = changesOf("z", ["a", "b", "c"]);
   expect(changedKeys([newer, ...changesOf("a", ["a", "b"]), older]).map(({ last }) => last.key)).toEqual(["z", "a"]);
+});
+
+test.each([
+  ["p/dev/a p/dev/b/c p/prod/a q/dev/a p/prod/b", "p/dev/a p/prod/a q/dev/a p/dev/b/c p/prod/b"],
+  ["/p/dev/a /p/dev/b /p/prod/a", "/p/dev/a /p/prod/a /p/dev/b"],
+  ["p/a p/b a b p/prod/a", "p/a a p/prod/a p/b b"],
+])("environments take turns: %s", (given, expected) => {
+  expect(environmentsInTurn(given.split(" "), String).join(" ")).toBe(expected);
 });

@@ -25,6 +25,21 @@ export function changedKeys<Of extends Change>(changes: readonly Of[]): readonly
   });
 }
 
+/**
+ * Puts an item of every environment before a second one of any, and keeps the order otherwise. An environment is the
+ * first two segments of a key's prefix, such as `shop/prod/`.
+ */
+export function environmentsInTurn<Item>(items: readonly Item[], keyOf: (item: Item) => string): readonly Item[] {
+  const counts = new Map<string | undefined, number>();
+  const numbered = items.map((item) => {
+    const environment = /^\/?(?:[^/]*\/){0,2}/.exec(keyOf(item))?.[0];
+    const turn = counts.get(environment) ?? 0;
+    counts.set(environment, turn + 1);
+    return { item, turn };
+  });
+  return numbered.toSorted((a, b) => a.turn - b.turn).map(({ item }) => item);
+}
+
 /** Only a key's single change gets an undo: the last of several may be the repair, or a program's routine write. */
 export function hasUndo({ last, count }: ChangedKey<Change & { readonly is_latest: boolean }>): boolean {
   return count === 1 && last.is_latest;

@@ -115,6 +115,20 @@ describe.if(requires(BROWSER))("past outages in the browser", () => {
     await page.getByRole("heading", { name: "Versions" }).waitFor();
   });
 
+  test("every environment has a row before any has a second", async () => {
+    const { node, write, report } = await startService();
+    await write("pg/prod/new", "1");
+    for (const name of "abcdef") await write(`pg/dev/${name}`, "1");
+    await write("pg/dev/edit", "1", "2");
+    await report("critical");
+    const page = await openTab();
+    await page.goto(node.url + "/ui/");
+    await untilRows(page, "Changes before the", [
+      ["pg/dev/edit", "Revert…"],
+      ...["prod/new", "dev/f", "dev/e", "dev/d", "dev/c"].map((name) => [`pg/${name}`, "Delete…"]),
+    ]);
+  });
+
   test("a key's changes get no undo when the start or the end of an outage separates them", async () => {
     const { node, write, report } = await startService();
     await write("pg/request", "to pg2");

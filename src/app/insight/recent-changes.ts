@@ -1,4 +1,4 @@
-import { difference, firstRows, keyText, type Hunk, type LogIndex } from "../../base/index.ts";
+import { difference, environmentsInTurn, firstRows, keyText, type Hunk, type LogIndex } from "../../base/index.ts";
 import { ANONYMOUS, KEYS_TABLE } from "../../fsm/index.ts";
 import type { History, RowChange } from "../../history/index.ts";
 import { textOf } from "../keys/value-text.ts";
@@ -88,7 +88,8 @@ export async function recentChanges(
       .toSorted((a, b) => b.rank - a.rank || b.change.index - a.change.index);
     const end = changes.length + CHANGES_MAX[wanted];
     const listed = new Map<string, number>();
-    for (const { key, service, change } of candidates) {
+    const inOrder = wanted === "other" ? candidates : environmentsInTurn(candidates, ({ key }) => key);
+    for (const { key, service, change } of inOrder) {
       const count = listed.get(key) ?? 0;
       const isFull = count === 0 ? listed.size === CHANGES_MAX[wanted] : count > 1 && changes.length >= end;
       isTruncated ||= isFull;

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { plural } from "../../base/quantity-text.ts";
-import { changedKeys, hasUndo, type ChangedKey } from "../../base/changed-keys.ts";
+import { changedKeys, environmentsInTurn, hasUndo, type ChangedKey } from "../../base/changed-keys.ts";
 import { authorOf, type RecentChange } from "../api/cluster.ts";
 import { to } from "../router.ts";
 import { changedWordsOfRows } from "../text/changed-words.ts";
@@ -30,8 +30,12 @@ export function RecentChanges({ title, changes, ...list }: RecentChangesOptions)
   if (changes.length === 0) return null;
   const { since, isTruncated = false } = list;
   const keys = changedKeys(changes).toSorted((a, b) => rankOf(b) - rankOf(a));
-  const suspects = keys.filter(({ last }) => last.is_suspect === true);
-  const shown = suspects.slice(0, suspects.filter(({ isEdited }) => isEdited).length + CREATIONS_MAX);
+  const suspects = environmentsInTurn(
+    keys.filter(({ last }) => last.is_suspect === true),
+    ({ last }) => last.key,
+  );
+  const creations = suspects.filter(({ isEdited }) => !isEdited).slice(0, CREATIONS_MAX);
+  const shown = suspects.filter((changed) => changed.isEdited || creations.includes(changed));
   const others = keys.filter((changed) => !shown.includes(changed));
   const rows = (some: readonly ChangedKey<RecentChange>[]): JSX.Element[] =>
     some.map((changed) => <KeyRow key={`${changed.last.index} ${changed.last.key}`} changed={changed} {...list} />);

@@ -164,3 +164,23 @@ test("`service get` names each key once, before the service's own failure, also 
   expect(changes.find(({ key }) => key === "crm/db").is_suspect).toBe(true);
   expect((await konsul(["cluster", "status"], { url })).out).toContain("Checks fail with HTTP 500 Oops since");
 });
+
+test.each([
+  ["an edit", 6, ["1", "2"]],
+  ["an edit", 30, ["1", "2"]],
+  ["a new key", 30, ["2"]],
+])("%s in one environment is shown after %d edits in another", async (_, count, values) => {
+  const agent = await startAgent();
+  await untilBody(agent, "GET /cluster/times", ({ times }) => times.length > 0);
+  await agent.call("PUT /register", { name: "pay", port: 80 });
+  for (const value of values) await agent.call("PUT /kv/pay/prod/port", value);
+  const others = Array.from({ length: count }, (_key, at) => `pay/dev/${at}`);
+  for (const value of ["1", "2"]) for (const key of others) await agent.call(`PUT /kv/${key}`, value);
+  await Bun.sleep(3);
+  await agent.call("PUT /health/check/service:pay", { status: "critical" });
+  const [first, ...rest] = others.toReversed().slice(0, 4);
+  for (const words of ["service get pay", "cluster status"]) {
+    const { out, problems } = await konsul(words.split(" "), { url: agent.url });
+    expect((out + problems).match(/\S+(?= was \w+ at)/g)).toEqual([first, "pay/prod/port", ...rest]);
+  }
+});
