@@ -3,11 +3,12 @@
 
 /** The flags by which Consul's lock libraries recognise the keys of semaphores. */
 export const SEMAPHORE_FLAGS = "16210313421097356768";
+/** The flags that mark the record of `konsul lock --once-per`. Their bytes spell "once". */
+export const LAST_RUN_FLAGS = "1869505381";
 /** The value that `konsul lock` gives a key of its own. */
 export const LOCK_LABEL = /^konsul lock on \S+ \(pid \d+\)$/;
 
 export interface KeyState {
-  readonly key: string;
   /** The value as text; missing: it is binary. */
   readonly value?: string | undefined;
   readonly flags: string;
@@ -35,19 +36,14 @@ export function sourceHold({ value, flags, session, ephemeral, leased }: KeyStat
 }
 
 /** Why an existing key must not get the value `next`, or be deleted: a running lock, semaphore or job relies on it. */
-export function targetHold(current: KeyState, next: Pick<KeyState, "value"> | undefined): Hold | undefined {
-  const { key, value = "", flags, session, leased } = current;
+export function targetHold(current: KeyState, next: Pick<KeyState, "value" | "flags"> | undefined): Hold | undefined {
+  const { value = "", flags, session, leased } = current;
   // The key that lists a semaphore's holders has no session, but all slots are free without it.
   if (flags === SEMAPHORE_FLAGS) return { reason: "locked", isFailure: false };
   if (session !== undefined || leased === true)
     return { reason: session === undefined ? "leased" : "locked", isFailure: next !== undefined };
-  // Without its last run, a job would run twice in a period.
-  const nextValue = next?.value ?? "";
-  const isSetBack = isLastRun(key, value) && !(isLastRun(key, nextValue) && nextValue >= value);
-  return isSetBack ? { reason: "lock_record", isFailure: false } : undefined;
-}
-
-/** Whether a key and its value look like the record of `konsul lock --once-per`. */
-export function isLastRun(key: string, value: string): boolean {
-  return key.endsWith("/last-run") && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/.test(value);
+  if (flags !== LAST_RUN_FLAGS) return undefined;
+  // Without its last run, a job would run twice in a period. The times sort as text.
+  const isKept = next?.flags === LAST_RUN_FLAGS && (next.value ?? "") >= value;
+  return isKept ? undefined : { reason: "lock_record", isFailure: false };
 }

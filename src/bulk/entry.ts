@@ -47,7 +47,6 @@ export function toStored(fields: Fields): Stored {
 export function foundOf(entry: Entry, holder: Fields): Found {
   const { session, ephemeral, leased } = holder;
   const state = {
-    key: entry.key,
     value: entry.value,
     flags: entry.flags,
     session: typeof session === "string" && session !== "" ? session : undefined,

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { createPrng, SEMAPHORE_FLAGS, shellWord } from "../../src/base/index.ts";
+import { createPrng, LAST_RUN_FLAGS, SEMAPHORE_FLAGS, shellWord } from "../../src/base/index.ts";
 import * as bulk from "../../src/bulk/index.ts";
 import { ParsedArgs } from "../../src/cli/command.ts";
 import { Undo } from "../../src/cli/kv/undo.ts";
@@ -243,10 +243,10 @@ test("a revert fails if it cannot bring data back, but not for a lock that was t
 test("no import, revert or move disturbs a semaphore or sets a job's last run back", async () => {
   const [earlier, later] = [new Date(0).toJSON(), new Date().toJSON()];
   const [empty] = [await put("jobs/cfg", "1")];
-  await put("jobs/bill/last-run", earlier);
+  await put("jobs/bill/last-run", earlier, `&flags=${LAST_RUN_FLAGS}`);
   const middle = await put("jobs/pool/.lock", "old", `&flags=${SEMAPHORE_FLAGS}`);
   const { out: file } = await kv("export jobs/");
-  await put("jobs/bill/last-run", later);
+  await put("jobs/bill/last-run", later, `&flags=${LAST_RUN_FLAGS}`);
   await put("jobs/pool/.lock", "new", `&flags=${SEMAPHORE_FLAGS}`);
   const lines = [
     `revert --prefix jobs/ --to ${empty}`,
@@ -261,6 +261,19 @@ test("no import, revert or move disturbs a semaphore or sets a job's last run ba
   await kv("delete jobs/bill/last-run");
   await kv("import", file);
   expect(await values("jobs/bill/")).toEqual({ "jobs/bill/last-run": earlier });
+});
+
+test("an application's own last-run is data, and no version without the mark replaces a job's", async () => {
+  const [earlier, later] = [new Date(0).toJSON(), new Date().toJSON()];
+  await put("etl/job/last-run", later);
+  const index = await put("etl/own/last-run", earlier);
+  const { out: file } = await kv("export etl/");
+  await put("etl/job/last-run", later, `&flags=${LAST_RUN_FLAGS}`);
+  for (const line of [`revert --prefix etl/ --to ${index}`, "import"]) {
+    await put("etl/own/last-run", later);
+    expect((await kv(line, file)).problems, line).toContain("Skipped etl/job/last-run: konsul lock wrote it");
+    expect(await values("etl/own/"), line).toEqual({ "etl/own/last-run": earlier });
+  }
 });
 
 test("a denied key stops an import before its first write, and a token that only writes can import", async () => {

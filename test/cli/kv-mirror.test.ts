@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterAll, describe, expect, test } from "bun:test";
+import { LAST_RUN_FLAGS } from "../../src/base/index.ts";
 import { startMachine, stopAgents } from "../api/agent.ts";
 import { asAdmin, link, startDatacenter, startLinked } from "../api/linked.ts";
 import { freePorts } from "../e2e/free-ports.ts";
@@ -120,11 +121,13 @@ describe.concurrent("one pass", () => {
       lock(west, "held/gone"),
       lock(west, "held/own-lock", "delete"),
     ]);
+    const time = new Date().toISOString();
     await east.call("PUT /kv/held/ttl?ttl=1h", "v");
     await west.call("PUT /kv/held/own-ttl?ttl=1h", "v");
-    await write(east, { "held/both": "theirs", "held/gone": null, "held/job/last-run": new Date().toISOString() });
+    await write(east, { "held/both": "theirs", "held/gone": null, "held/etl/last-run": time });
+    await east.call(`PUT /kv/held/job/last-run?flags=${LAST_RUN_FLAGS}`, time);
     expect((await once("held")).code).toBe(0);
-    const stays = { config: "1", "own-ttl": "v" };
+    const stays = { config: "1", "etl/last-run": time, "own-ttl": "v" };
     const held = { data: "first", both: "locked", gone: "locked", "own-lock": "locked" };
     expect(await valuesAt(west, "held/")).toEqual({ ...stays, ...held });
     await Promise.all(releases.map(async (release) => release()));

@@ -137,7 +137,7 @@ test("the keys that konsul lock leaves are neither pruned nor drift, unlike simi
   const client = new Client(new ParsedArgs([], new Map([["http-addr", [agent.url]]])));
   await new LastRun(client, "jobs/daily").store(new Date(), new Promise(() => {}));
   await put("jobs/lost", ownLabel());
-  await put("jobs/other/last-run", "1");
+  await put("jobs/other/last-run", new Date().toISOString());
   await put("jobs/time", new Date().toISOString());
   for (const flag of ["--yes", "--check"])
     expect((await konsul(`kv sync ${tree({ a: "1" })} jobs --prune ${flag}`)).code).toBe(0);

@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
+import { LAST_RUN_FLAGS } from "../../src/base/index.ts";
 import { run } from "../../src/cli/run.ts";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { captured } from "./in-process.ts";
@@ -33,18 +34,20 @@ test("a dry run names the tokens, services and jobs that a restore affects, and 
     JSON.parse(await konsul("acl", "token", "create", "--policy", "p", "--description", name, "--json"));
   const register = async (name: string, port: string) =>
     konsul("service", "register", name, "--id", `${name}-1`, "--address", "127.0.0.1", "--port", port);
-  const ran = async (job: string, day: number) =>
-    konsul("kv", "put", `${job}/last-run`, `2026-01-0${day}T00:00:00.000Z`);
+  const ran = async (job: string, day: number, flags = LAST_RUN_FLAGS) =>
+    konsul("kv", "put", `${job}/last-run`, `2026-01-0${day}T00:00:00.000Z`, "--flags", flags);
   const [revoked, kept] = [await token("revoked"), await token("kept")];
   for (const name of ["same", "cart", "gone"]) await register(name, "80");
   for (const job of ["jobs/idle", "jobs/daily"]) await ran(job, 1);
+  await ran("jobs/marked-later", 1, "0");
   const file = await save();
   await konsul("acl", "token", "delete", revoked.accessor_id);
   const added = await token("added");
   for (const name of ["cart", "pay"]) await register(name, "81");
   await konsul("service", "deregister", "gone", "--id", "gone-1");
   for (const job of ["jobs/daily", "jobs/new"]) await ran(job, 2);
-  await konsul("kv", "put", "other/last-run", "no time");
+  await ran("jobs/marked-later", 1);
+  await ran("application", 2, "0");
 
   const words = ["snapshot", "restore", file, "--dry-run"];
   const [text, json] = [await konsul(...words), await konsul(...words, "--json")];

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, keyText } from "../../base/index.ts";
 import {
   ANONYMOUS,
-  isLastRunKey,
+  isLastRun,
   isLinkAccessor,
   placementOf,
   type BackupDifference,
@@ -41,7 +41,6 @@ type Token = readonly [
 
 /** Work between two pauses. */
 const STEP = { keys: 10_000, services: 100 };
-const LAST_RUN = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 
 /** `keys`: those that `backup` was compared with. `pause` lets other requests be served. */
 export async function backupEffects(
@@ -101,12 +100,12 @@ async function lostRuns(
 ): Promise<readonly string[]> {
   const lost: string[] = [];
   let count = 0;
-  for (const key of keys.keys({})) {
+  for (const { key, row } of keys.pairs({ prefix: EMPTY_BYTES, bytesMax: Infinity })) {
     if ((count += 1) % STEP.keys === 0) await pause();
-    if (!isLastRunKey(key)) continue;
-    const [name, now] = [keyText(key), Buffer.from(keys.get(key)?.value ?? EMPTY_BYTES).toString()];
+    if (!isLastRun(row)) continue;
+    const [name, now] = [keyText(key), Buffer.from(row.value).toString()];
     // Such times sort as text.
-    if (LAST_RUN.test(now) && now > (backup.lastRuns.get(name) ?? "")) lost.push(name);
+    if (now > (backup.lastRuns.get(name) ?? "")) lost.push(name);
   }
   return lost;
 }

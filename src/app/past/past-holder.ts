@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { fromUtf8, isSameBytes, keyText, type KeyState } from "../../base/index.ts";
+import { fromUtf8, isSameBytes, type KeyState } from "../../base/index.ts";
 import { KEYS_TABLE, type KonsulFsm, type KvRow } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
@@ -12,9 +12,9 @@ const RECORD_BYTES_MAX = 512;
 const CHANGES_MAX = 100;
 
 /** A row as `sourceHold` and `targetHold` take it, without its lease. */
-export function keyStateOf(key: Uint8Array, row: Pick<KvRow, "value" | "flags" | "lock">): KeyState {
+export function keyStateOf(row: Pick<KvRow, "value" | "flags" | "lock">): KeyState {
   const value = row.value.length <= RECORD_BYTES_MAX && isUtf8(row.value) ? fromUtf8(row.value) : undefined;
-  return { key: keyText(key), value, flags: String(row.flags), session: holderOf(row) };
+  return { value, flags: String(row.flags), session: holderOf(row) };
 }
 
 export function holderOf(row: Pick<KvRow, "lock"> | undefined): string | undefined {

@@ -36,9 +36,9 @@ export interface RevertSkip {
 
 /** Decides how a key under a prefix is reverted. `isLater`: its last change is not to be reverted. */
 export function planBulkRevert(context: Context, one: RevertedKey, isLater: boolean): RevertStep | RevertSkip {
-  const { key, old, current, ephemeral } = one;
-  const was = typeof old === "object" ? { ...keyStateOf(key, old), ephemeral } : undefined;
-  const [source, target] = [was && sourceHold(was), current && targetHold(keyStateOf(key, current), was)];
+  const { old, current, ephemeral } = one;
+  const was = typeof old === "object" ? { ...keyStateOf(old), ephemeral } : undefined;
+  const [source, target] = [was && sourceHold(was), current && targetHold(keyStateOf(current), was)];
   if (target !== undefined) {
     // A lock that was taken later is the holder's change, and no failure.
     const isSameHold = was?.session !== undefined && was.session === holderOf(current);
@@ -59,7 +59,7 @@ export function planRevert(context: Context, one: RevertedKey): RevertStep | Ski
   if (old === undefined) return { kind: "delete" };
   if (typeof old === "string") return old;
   const hasLostHolder = holderOf(old) !== undefined && holderOf(old) !== holderOf(current);
-  if (hasLostHolder && sourceHold({ ...keyStateOf(key, old), ephemeral }) !== undefined) return "locked";
+  if (hasLostHolder && sourceHold({ ...keyStateOf(old), ephemeral }) !== undefined) return "locked";
   const { lease } = old;
   if (lease === undefined) return { kind: "set", row: old };
   const existing = context.replica.fsm.leases.get(lease);

@@ -1,5 +1,5 @@
 // What one pass of a mirror must write. It compares two states, and so depends on no event or history of the source.
-import { isLastRun, plural, printable } from "../../base/index.ts";
+import { LAST_RUN_FLAGS, plural, printable } from "../../base/index.ts";
 import {
   bodyOf,
   compare,
@@ -214,10 +214,10 @@ async function readSource({ source, copy, isExcluded }: Mirror): Promise<Source>
 
 /** Why a key of the source belongs to that site, and is never copied. Undefined: it is data. */
 function whyLeftOut(one: Stored): Skipped | undefined {
-  const { key, value = "", ttl } = one.entry;
+  const { key, flags, ttl } = one.entry;
   if (isLocked(one) && one.state.ephemeral !== false) return { key, reason: "locked" };
   if (ttl !== undefined) return { key, reason: "ttl" };
-  return isLastRun(key, value) ? { key, reason: "lock_record" } : uncarried(one);
+  return flags === LAST_RUN_FLAGS ? { key, reason: "lock_record" } : uncarried(one);
 }
 
 /** A value that no mirror has written counts as missing. */

@@ -1,4 +1,4 @@
-import { messageOf, urlKey } from "../../base/index.ts";
+import { LAST_RUN_FLAGS, messageOf, urlKey, utf8 } from "../../base/index.ts";
 import { failure, type Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
@@ -20,7 +20,8 @@ export function periodStart(periodMs: number, arrival: Date, now: Date): Date {
 
 /**
  * When a job last succeeded, in a key beside its lock. Only the lock's holder writes it. It uses the servers'
- * time, so that one machine's wrong clock cannot stop the job everywhere.
+ * time, so that one machine's wrong clock cannot stop the job everywhere. Its flags mark the key as a record, which
+ * bulk changes spare. Releases before 2.3.0 write no mark.
  */
 export class LastRun {
   readonly #client: Client;
@@ -43,27 +44,40 @@ export class LastRun {
 
   /**
    * When the job last began, if that is less than a period before this one's arrival. The wait for the lock does not
-   * count, or a long job would seem due again at its end. @throws CommandFailed
+   * count, or a long job would seem due again at its end. It marks a record that covers the period. @throws CommandFailed
    */
   async covering(periodMs: number, arrival: Date, now: Date): Promise<string | undefined> {
     const response = await this.#client.request("GET", `${this.#path}&consistent=true`);
     if (response.status === 404) return undefined;
     if (response.status >= 300) throw failure(response);
-    const began = String(toRecord(response.bytes)["value"]);
+    const record = toRecord(response.bytes);
+    const began = String(record["value"]);
     const beganMs = Date.parse(began);
-    if (beganMs <= now.getTime() + AHEAD_MS_MAX)
-      return arrival.getTime() - beganMs < periodMs * (1 - SLACK) ? began : undefined;
+    if (beganMs <= now.getTime() + AHEAD_MS_MAX) {
+      if (arrival.getTime() - beganMs >= periodMs * (1 - SLACK)) return undefined;
+      if (String(record["flags"]) !== LAST_RUN_FLAGS) await this.#mark(began, Number(record["modify_index"]));
+      return began;
+    }
     const why = Number.isNaN(beganMs) ? "which is not a time" : "which is in the future: a clock was wrong";
     say.warn(`The key ${this.#lock}/last-run says ${began}, ${why}. The job runs`);
     return undefined;
+  }
+
+  /** A failure only warns, as the job is skipped either way. A record that has changed since `index` stays. */
+  async #mark(began: string, index: number): Promise<void> {
+    const path = `${this.#path}&flags=${LAST_RUN_FLAGS}&cas=${index}`;
+    await this.#client.transport.json({ method: "PUT", path, body: utf8(began) }).catch((cause: unknown) => {
+      say.warn(`Cannot mark ${this.#lock}/last-run, so a prune or a mirror may treat it as data: ${messageOf(cause)}`);
+    });
   }
 
   /** Retries while the session lasts, as the next holder would repeat an unrecorded job. @throws CommandFailed */
   async store(began: Date, sessionLost: Promise<unknown>): Promise<void> {
     const lost = new AbortController();
     void sessionLost.then(() => lost.abort(new Error("the lock was lost meanwhile")));
-    const body = new TextEncoder().encode(began.toISOString());
-    const request = { method: "PUT", path: this.#path, body, retry: "always", timeoutMs: Infinity } as const;
+    const body = utf8(began.toISOString());
+    const path = `${this.#path}&flags=${LAST_RUN_FLAGS}`;
+    const request = { method: "PUT", path, body, retry: "always", timeoutMs: Infinity } as const;
     await this.#client.transport.json({ ...request, signal: lost.signal }).catch((cause: unknown) => {
       throw new CommandFailed(
         `The job succeeded, but was not recorded in ${this.#lock}/last-run, so it may run again: ${messageOf(cause)}`,

@@ -29,7 +29,7 @@ export function previewOf(
       old.lease === undefined &&
       old.flags === one.flags &&
       compareBytes(old.value, one.value) === 0;
-    const hold = targetHold(keyStateOf(one.key, old), one.op === "set" ? keyStateOf(one.key, one) : undefined);
+    const hold = targetHold(keyStateOf(old), one.op === "set" ? keyStateOf(one) : undefined);
     const isRecord = hold !== undefined && !hold.isFailure && (one.op === "set" || holderOf(old) === undefined);
     return {
       op: one.op,
