@@ -30,7 +30,7 @@ export {
 export { readBytes, readLimited, readText, spoolToTempFile, streamInput } from "./input.ts";
 export { checkKeyArgument } from "./key-argument.ts";
 export { runUnderLock, type LockedCommand } from "./lock/locked-command.ts";
-export { RETRY_MS, retryUntilLeader, unlessUnreachable } from "./lock/retry.ts";
+export { lockWaitLog, RETRY_MS, retryUntilLeader, unlessUnreachable } from "./lock/retry.ts";
 export { stopTimes } from "./lock/stop-times.ts";
 export { uptimeMs } from "./lock/uptime.ts";
 export { signInByBrowser } from "./login/browser-flow.ts";
@@ -40,4 +40,5 @@ export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
 export { NO_INHERITANCE, readInheritance, spawnCommand, type SpawnOptions } from "./processes/inheritance.ts";
 export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";
 export { onTerminal, stderr, stdout } from "./terminal/standard-output.ts";
+export { WaitLog } from "./terminal/wait-log.ts";
 export { isSystemError } from "./system-error.ts";

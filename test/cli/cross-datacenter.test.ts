@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { expect, test } from "bun:test";
 import { temporaryFolder } from "../api/agent.ts";
 import { register, startTapped } from "../api/cross-datacenter/tapped.ts";
-import { until } from "../until.ts";
+import { until, untilLogged } from "../until.ts";
 import { konsul as run, startCommand } from "./command.ts";
+import { logOf } from "./command-log.ts";
 
 const { east, west, machine, tap } = await startTapped();
 for (const [site, agent] of Object.entries({ east, west })) {
@@ -126,5 +127,6 @@ test("a template over the datacenters survives an unlink, and one that names the
   await untilRendered(["at-server", "at-machine", "keys", "named"], "east west ");
   expect((await east.call("DELETE /datacenters/west")).status).toBe(200);
   await untilRendered(["at-server", "at-machine", "keys"], "east ");
-  expect([await named.exited, await named.stderr.text()]).toEqual([1, expect.stringContaining("datacenter west")]);
+  await untilLogged({ log: logOf(named) }, /named stays as it is: .*datacenter west/);
+  await untilRendered(["named"], "east west ");
 });

@@ -5,9 +5,11 @@ import { afterAll, expect, test } from "bun:test";
 import { procFile } from "../../src/cli/processes/process-list.ts";
 import { renderFiles } from "../../src/cli/watch/render-files.ts";
 import { startCluster, stopAgents, temporaryFolder } from "../api/agent.ts";
+import { KONSUL } from "../executable.ts";
 import { requires } from "../requires.ts";
-import { until } from "../until.ts";
+import { until, untilLogged } from "../until.ts";
 import { konsul, startCommand } from "./command.ts";
+import { logOf } from "./command-log.ts";
 
 const [{ url, call }] = (await startCluster()).followers;
 afterAll(stopAgents);
@@ -23,7 +25,7 @@ function watch(templates: Record<string, readonly [text: string, command?: strin
   const read = (name: string) => (existsSync(join(cwd, name)) ? readFileSync(join(cwd, name), "utf8") : undefined);
   const untilFile = async (name: string, text: string | undefined) =>
     until(`${name} is ${text}`, () => [read(name)], { equals: [text] });
-  return { child, cwd, read, untilFile, [Symbol.dispose]: () => child.kill() };
+  return { child, cwd, read, untilFile, log: logOf(child), [Symbol.dispose]: () => child.kill() };
 }
 
 test("a hung command stops no file and no other command, is named, and runs again for what it has missed", async () => {
@@ -39,10 +41,7 @@ test("a hung command stops no file and no other command, is named, and runs agai
   writeFileSync(join(watching.cwd, "go"), "");
   await watching.untilFile(".a.reload", undefined);
   expect(watching.read("a.log")).toBe("13");
-  watching.child.kill();
-  expect(await new Response(watching.child.stderr).text()).toContain(
-    `${hanging} is still running after 5 s: --command-timeout`,
-  );
+  await untilLogged(watching, `${hanging} is still running after 5 s: --command-timeout`);
 });
 
 test("with --once, commands run in order, and a failed one is not repeated", async () => {
@@ -95,6 +94,50 @@ test("a template watches only what it reads, and a polled source takes a place t
   await call("PUT /kv/from", "203");
   await watching.untilFile("a", "--");
   await untilWatchers(3);
+});
+
+test.each([
+  ["malformed", '{{ (key "json" | parseJSON).a }}', "json", '{"a":"ok"}', '{"a":', "a.in, line 1: parseJSON"],
+  ["no valid key", '{{ keyOrDefault (key "name") "ok" }}', "name", "none", "x".repeat(5000), "invalid_key"],
+  ["no file", '{{ if file (key "path") }}ok{{ end }}', "path", "a.in", "none", "Cannot read none"],
+])("a value that is %s holds up only its own file, until it is mended", async (_, ...row) => {
+  const [text, key, right, wrong, cause] = row;
+  for (const name of [key, "other"]) await call(`PUT /kv/${name}`, right);
+  using watching = watch({ a: [text], b: ['{{ key "other" }}'] });
+  await watching.untilFile("a", "ok");
+  await call(`PUT /kv/${key}`, wrong);
+  await untilLogged(watching, new RegExp(`^a stays as it is: .*${cause}`));
+  await call("PUT /kv/other", "next");
+  await watching.untilFile("b", "next");
+  expect(watching.read("a")).toBe("ok");
+  await call(`PUT /kv/${key}`, right);
+  await untilLogged(watching, "a is up to date again");
+  expect(watching.log().trim().split("\n")).toHaveLength(2);
+});
+
+test("a source that was rejected is read again", async () => {
+  using watching = watch({ a: ['{{ file "late" }}'] });
+  await untilLogged(watching, "a stays as it is: Cannot read late");
+  writeFileSync(join(watching.cwd, "late"), "here");
+  await watching.untilFile("a", "here");
+});
+
+test.each([
+  ["a malformed value with --once", '{{ key "broken" | parseJSON }}', ["--once"]],
+  ["an error that no data can mend", '{{ "x" | parseInt }}', []],
+])("%s ends the watch, but only after the command of another file", async (_, text, flags) => {
+  await call("PUT /kv/broken", "{");
+  using watching = watch({ a: ["new", "sleep 3; touch done"], b: [text] }, flags);
+  expect([await watching.child.exited, watching.read("done"), watching.read(".a.reload")]).toEqual([1, "", undefined]);
+  await untilLogged(watching, "b.in, line 1: parse");
+});
+
+test.if(requires("strace"))("a rendered file is synced to disk before it gets its name", async () => {
+  const cwd = temporaryFolder();
+  writeFileSync(join(cwd, "in"), "text");
+  const words = [KONSUL, "watch", "--once", "--template", "in:out", "--http-addr", url];
+  await Bun.spawn(["strace", "-fyo", "trace", "-e", "trace=/sync|rename", ...words], { cwd }).exited;
+  expect(readFileSync(join(cwd, "trace"), "utf8")).toMatch(/sync\(\d+<.*out\.part.*rename/s);
 });
 
 async function settle() {
@@ -201,7 +244,7 @@ test("a transaction is rendered whole, although other clients' responses come be
 });
 
 test("a change needs no timer, and only the error of a source that is read ends the watch", async () => {
-  const { respond, untilAsked, read, ended } = scripted(['{{ key (print "in/" (key "which")) }}']);
+  const { respond, read, ended } = scripted(['{{ key (print "in/" (key "which")) }}']);
   const denial = (message: string) => JSON.stringify({ error: "forbidden", message });
   await respond("in/", denial("never needed"), 403);
   for (const name of ["a", "b"]) {
@@ -210,11 +253,6 @@ test("a change needs no timer, and only the error of a source that is read ends 
     expect(read()).toBe(`of ${name}`);
   }
   await respond("in/a", denial("no longer needed"), 403);
-  for (let rereads = 0; rereads < 2; rereads += 1) {
-    await respond("in/b", denial("in use"), 403);
-    await untilAsked("which");
-    await respond("which", "b");
-  }
   await respond("in/b", denial("in use"), 403);
   expect(await ended).toContain("in use");
 });
@@ -227,7 +265,6 @@ test("a failure ends nothing if the data that led to it is outdated, however oft
     await respond(`in/${at}`, String(at));
     await until("the file is rendered", read, { equals: String(at) });
     await (at % 2 === 0 ? respond(`in/${at}`, '{"error":"forbidden"}', 403) : respond(`in/${at}`, "retired"));
-    await untilAsked("which");
     expect(read()).toBe(String(at));
     await respond("which", String(at + 1));
   }

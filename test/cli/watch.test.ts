@@ -4,7 +4,8 @@ import { afterAll, afterEach, expect, test } from "bun:test";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { mountSmall } from "../storage/small-disk.ts";
-import { until } from "../until.ts";
+import { until, untilLogged } from "../until.ts";
+import { logOf } from "./command-log.ts";
 import { konsul, startCommand } from "./command.ts";
 
 afterEach(stopAgents);
@@ -241,7 +242,7 @@ test("kv watch says once that its agent is away, and misses no change", async ()
   const data = { data_dir: temporaryFolder() };
   const agent = await startAgent(data);
   const watching = startCommand(["kv", "watch", "--prefix", "w/"], { url: agent.url });
-  const problems = new Response(watching.stderr).text();
+  const log = logOf(watching);
   let out = "";
   const reading = (async () => {
     for await (const chunk of watching.stdout) out += new TextDecoder().decode(chunk);
@@ -255,13 +256,13 @@ test("kv watch says once that its agent is away, and misses no change", async ()
     { everyMs: 100 },
   );
   await agent.stop();
-  await Bun.sleep(2000);
+  await untilLogged({ log }, "Cannot reach the agent");
   const again = await startAgent({ ...data, port: Number(new URL(agent.url).port) });
   await again.call("PUT /kv/w/b", "2");
   await until("the write is printed", () => out.includes("put w/b 2"));
   watching.kill("SIGTERM");
   await reading;
-  expect((await problems).match(/reconnecting/g)).toHaveLength(1);
+  expect(log().match(/Cannot reach the agent/g)).toHaveLength(1);
 });
 
 test("watch --template follows more sources than requests can wait at the same time", async () => {

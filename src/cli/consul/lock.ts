@@ -2,12 +2,14 @@ import { parseDuration } from "../../base/index.ts";
 import {
   CommandFailed,
   KeptSession,
+  lockWaitLog,
   readInheritance,
   RETRY_MS,
   retryUntilLeader,
   runUnderLock,
   stopTimes,
   unlessUnreachable,
+  Unreachable,
   uptimeMs,
   UsageError,
   type ConsulClient,
@@ -123,11 +125,18 @@ function sessionsOf(client: ConsulClient, fields: Readonly<Record<string, string
 
 /** Waits for the lock; false: the session may have expired meanwhile. @throws CommandFailed on timeout */
 async function acquire(lock: Lock, session: KeptSession, deadline: number): Promise<boolean> {
+  const onFailure = lockWaitLog();
+  let failures = 0;
+  const noteFailure = (cause: unknown): undefined => {
+    if (!(cause instanceof Unreachable)) throw cause;
+    failures += 1;
+    onFailure(cause, failures);
+  };
   for (let index = "0"; ;) {
     const waitMs = Math.max(1, Math.min(deadline - performance.now(), POLL_MS));
-    const seen = await unlessUnreachable(async () => lock.read(index, waitMs));
-    const isHeld =
-      seen?.isOurs === true || (seen?.isFree === true && (await unlessUnreachable(async () => lock.acquire())));
+    const seen = await lock.read(index, waitMs).catch(noteFailure);
+    const isHeld = seen?.isOurs === true || (seen?.isFree === true && (await lock.acquire().catch(noteFailure)));
+    if (seen !== undefined && isHeld !== undefined) failures = 0;
     // Checked first: a late response may describe a lock that has another holder by now.
     if (!session.isCertain) return false;
     if (isHeld === true) return true;

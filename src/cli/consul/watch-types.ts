@@ -126,10 +126,13 @@ export interface WatchUpdate {
   readonly index: string;
 }
 
-/** Yields the current data, then each change. `request` may block, and is retried if it returns undefined. */
+/** It may block, and is retried if it returns undefined. */
+export type WatchRequest = (path: string, query: Query) => Promise<ConsulResponse | undefined>;
+
+/** Yields the current data, then each change. */
 export async function* watchUpdates(
   { path, query = {}, shape = (value: unknown) => value }: Watch,
-  request: (path: string, query: Query) => Promise<ConsulResponse | undefined>,
+  request: WatchRequest,
 ): AsyncGenerator<WatchUpdate> {
   let [index, seen, before]: [string | undefined, string | undefined, unknown] = [undefined, undefined, undefined];
   for (;;) {

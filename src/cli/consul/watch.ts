@@ -1,8 +1,15 @@
-import { readInheritance, RETRY_MS, unlessUnreachable, type ConsulClient } from "../index.ts";
+import {
+  failedResponseOf,
+  readInheritance,
+  retryUntilLeader,
+  type ConsulClient,
+  type ConsulResponse,
+} from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Command } from "./declaration.ts";
 import { out, printError } from "./output.ts";
 import { childArgv, SHELL } from "./shell.ts";
+import { retriedRequest } from "./watch-request.ts";
 import { watchUpdates, runHandler, WATCH_FLAGS, watchOf } from "./watch-types.ts";
 import type { Args } from "./args.ts";
 
@@ -20,7 +27,11 @@ async function watch(client: ConsulClient, args: Args): Promise<number> {
   const watched = watchOf(args);
   if (args.positionals.length === 0) {
     const { path, query = {}, shape = (value: unknown) => value } = watched;
-    const { value } = await client.request(path, { query, expected: [404] });
+    const request = async (): Promise<ConsulResponse> => client.request(path, { query, expected: [404] });
+    const { value } = await request().catch(async (cause: unknown) => {
+      if (failedResponseOf(cause) === undefined) throw cause;
+      return retryUntilLeader(request, Infinity);
+    });
     out(JSON.stringify(shape(value, undefined), undefined, 4));
     return 0;
   }
@@ -32,15 +43,7 @@ async function watch(client: ConsulClient, args: Args): Promise<number> {
       end.abort();
       process.exit(0);
     });
-  let hasResponded = false;
-  const updates = watchUpdates(watched, async (path, query) => {
-    const request = async (): ReturnType<typeof client.request> => client.request(path, { query, expected: [404] });
-    // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
-    const response = await (hasResponded ? unlessUnreachable(request) : request());
-    if (response === undefined) await Bun.sleep(RETRY_MS);
-    hasResponded = true;
-    return response;
-  });
+  const updates = watchUpdates(watched, retriedRequest(client, { report: printError, needsAgentAtStart: true }));
   for await (const one of updates) {
     const code = await runHandler(line, one, { inheritance, signal: end.signal });
     if (code === 0) continue;

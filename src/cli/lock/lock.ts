@@ -9,6 +9,7 @@ import { say } from "../terminal/messages.ts";
 import { ownLabel, replaceOldLabel } from "./label.ts";
 import { runUnderLock } from "./locked-command.ts";
 import { LastRun, periodStart } from "./once-per.ts";
+import { lockWaitLog } from "./retry.ts";
 import { stopTimes } from "./stop-times.ts";
 import { uptimeMs } from "./uptime.ts";
 
@@ -81,7 +82,7 @@ async function acquire(client: Client, request: LockRequest): Promise<Lock> {
     return await Lock.acquire(client.transport, {
       ...request,
       onTaken: () => say.info(`Waiting for the lock ${key}`),
-      onError: () => say.info("Waiting for the cluster"),
+      onFailure: lockWaitLog(),
     });
   } catch (cause) {
     if (!hasCode(cause, "lock_held")) throw toCommandError(cause, "PUT");

@@ -7,16 +7,19 @@ const FILTERED = "X-Consul-Results-Filtered-By-Acls";
 
 type Body = Readonly<Record<string, unknown>>;
 
+/** The token is invalid, or may not read a source. */
+export class Denied extends CommandFailed {}
+
 /**
  * Consul's API silently filters out what a token may not read. An empty or partial list of instances would then replace
- * a good file, so it is verified. Returns the body. @throws CommandFailed if the token lacks the permission
+ * a good file, so it is verified. Returns the body. @throws Denied
  */
 export async function checkAclFiltering(client: Client, path: string, response: ApiResponse): Promise<Uint8Array> {
   const [, route = "", name = "", query] = /^([a-z]+\/[a-z]+)\/?([^?]*)\??(.*)$/.exec(path) ?? [];
   const lacksInstances = route === "health/service" && response.headers.has(FILTERED);
   // An empty response is `[]`, `{}` or `null`.
   if (response.bytes.length > 4 && !lacksInstances) return response.bytes;
-  if (route === "catalog/nodes") throw new CommandFailed("The token may not read any node");
+  if (route === "catalog/nodes") throw new Denied("The token may not read any node");
   if (route === "catalog/node") await checkNode(client, name, response);
   // The native API denies such a read.
   if (route === "catalog/services") await readOnce(client, "/services/");
@@ -29,7 +32,7 @@ export async function checkAclFiltering(client: Client, path: string, response: 
 async function checkNode(client: Client, name: string, { headers }: ApiResponse): Promise<void> {
   const nodes = await readOnce(client, "/v1/catalog/nodes?stale");
   if (headers.has(FILTERED) || nodes.bytes.length <= 4)
-    throw new CommandFailed(`The token may not read the node ${decodeURIComponent(name)}`);
+    throw new Denied(`The token may not read the node ${decodeURIComponent(name)}`);
 }
 
 /** In Consul's API, reading a service's instances also needs permission for their nodes. The native API does not. */

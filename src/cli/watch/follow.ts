@@ -15,7 +15,8 @@ import { toCommandError, type Client } from "../agent-api/client.ts";
 import { CommandFailed, unreadable } from "../errors.ts";
 import { lineOf, toEntry } from "../../bulk/entry.ts";
 import { say } from "../terminal/messages.ts";
-import { checkAclFiltering } from "./acl-filtering.ts";
+import { WaitLog } from "../terminal/wait-log.ts";
+import { checkAclFiltering, Denied } from "./acl-filtering.ts";
 import { pathOf, type RemoteSource, type Source, type State } from "./source.ts";
 
 interface FollowOptions {
@@ -35,13 +36,14 @@ export async function* follow(client: Client, source: Source, options: FollowOpt
   try {
     const target = client.in(source.datacenter);
     yield* distinct(
-      source.kind === "leader" ? followLeader(target, options.signal) : states(target, source, options),
+      source.kind === "leader" ? followLeader(target, options.signal) : permittedStates(target, source, options),
       ({ exists, bytes }) => `${exists} ${Bun.hash(bytes)}`,
     );
   } catch (cause) {
+    if (!(cause instanceof KonsulError)) throw cause;
     // Consul's API gives its reasons as plain text.
-    const text = source.kind === "catalog" && cause instanceof KonsulError ? cause.details.text : undefined;
-    throw typeof text === "string" ? new CommandFailed(text) : toCommandError(cause);
+    const message = (source.kind === "catalog" ? cause.details.text : undefined) ?? toCommandError(cause).message;
+    throw cause.status === 401 || cause.status === 403 ? new Denied(message) : new CommandFailed(message);
   }
 }
 
@@ -50,7 +52,7 @@ async function* states(
   source: RemoteSource,
   { isStale, ...options }: FollowOptions,
 ): AsyncGenerator<State> {
-  const settings = { ...options, from: isStale ? ("stale" as const) : undefined, onError: reportWaiting };
+  const settings = { ...options, from: isStale ? ("stale" as const) : undefined, onFailure: watchWaitLog() };
   if (source.kind !== "prefix" && source.kind !== "pairs") {
     // A service without instances is an empty list, or its consumer would keep a dead address.
     const missing: State =
@@ -73,25 +75,41 @@ async function* states(
   }
 }
 
-function reportWaiting(error: KonsulError): void {
-  // Consul's API gives its reasons as plain text.
-  const { text } = error.details;
-  const isOfAgent = typeof text === "string" && !(error instanceof ForeignResponseError);
-  say.info(`${isOfAgent ? text : toCommandError(error).message}. Retrying`);
+/** A token for `shop/` is denied the prefix `shop`, for which consul-template gives the keys below `shop/`. */
+async function* permittedStates(client: Client, source: RemoteSource, options: FollowOptions): AsyncGenerator<State> {
+  try {
+    yield* states(client, source, options);
+  } catch (cause) {
+    if (source.kind !== "pairs" || /(?:^|\/)$/.test(source.prefix) || !hasCode(cause, "permission_denied")) throw cause;
+    yield* states(client, { ...source, prefix: `${source.prefix}/` }, options);
+  }
+}
+
+/** Says why a watch's request is retried. */
+export function watchWaitLog(): (error: KonsulError, count: number) => void {
+  const log = new WaitLog();
+  return (error, count) => {
+    if (count === 1) log.reset();
+    // Consul's API gives its reasons as plain text.
+    const { text } = error.details;
+    const isOfAgent = typeof text === "string" && !(error instanceof ForeignResponseError);
+    log.add(`${isOfAgent ? text : toCommandError(error).message}. Retrying`);
+  };
 }
 
 const POLL_MS = 1000;
 const LEADER_POLL_MS = 2000;
 
 async function* followLeader(client: Client, signal: AbortSignal): AsyncGenerator<State> {
-  for (let hasReported = false; !signal.aborted; await Bun.sleep(LEADER_POLL_MS)) {
+  const onFailure = watchWaitLog();
+  for (let failures = 0; !signal.aborted; await Bun.sleep(LEADER_POLL_MS)) {
     try {
       yield { exists: await hasLeader(client, signal), bytes: new Uint8Array() };
-      hasReported = false;
+      failures = 0;
     } catch (cause) {
       if (!isTransient(cause)) throw cause;
-      if (!hasReported) reportWaiting(cause);
-      hasReported = true;
+      failures += 1;
+      onFailure(cause, failures);
     }
   }
 }

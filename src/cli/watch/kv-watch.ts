@@ -5,6 +5,7 @@ import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { text } from "../terminal/output.ts";
 import { onTerminal, write } from "../terminal/standard-output.ts";
+import { watchWaitLog } from "./follow.ts";
 
 /** Prints changes until it is interrupted. After a broken connection it continues where it stopped. */
 export async function watch(args: ParsedArgs): Promise<number> {
@@ -15,13 +16,9 @@ export async function watch(args: ParsedArgs): Promise<number> {
   const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
-  for await (const event of withCommandErrors(followEvents(client.transport, { scope, onError: reportReconnect })))
-    await show(args, event);
+  const events = followEvents(client.transport, { scope, onFailure: watchWaitLog() });
+  for await (const event of withCommandErrors(events)) await show(args, event);
   return 0;
-}
-
-function reportReconnect(): void {
-  say.info("The stream ended: reconnecting");
 }
 
 /** Resolves when the line is flushed. Until then changes wait in the agent's bounded window, not in this process. */

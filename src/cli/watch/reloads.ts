@@ -83,9 +83,10 @@ export class Reloads {
     if (!this.#isWorking) this.#working = this.#work().catch(this.#failure.reject);
   }
 
-  /** Waits for the started commands, and retries none. Returns the exit code of one that has failed, or 0. */
+  /** Waits for the commands that run or are due, and retries none. Returns the exit code of one that has failed, or 0. */
   async finish(): Promise<number> {
     this.#isFinishing = true;
+    this.start();
     await Promise.race([this.failure, this.#working]);
     return this.#reloads.findLast(({ code }) => code !== 0)?.code ?? 0;
   }

@@ -8,11 +8,10 @@ import { parseTemplate } from "../template/parse.ts";
 import { isStackOverflow } from "../template/signature.ts";
 import { TemplateError, type Template } from "../template/syntax.ts";
 import { say } from "../terminal/messages.ts";
+import { Denied } from "./acl-filtering.ts";
+import { FileFailure } from "./file-failure.ts";
 import { Reloads, type ReloadOptions } from "./reloads.ts";
 import { SourceCache, type Debounce, type Watched } from "./source-cache.ts";
-
-/** How long the data may lag behind a change that has made a template fail. */
-const LAG_MS = 1500;
 
 /** A file that is rendered from a template. */
 export interface Target {
@@ -43,8 +42,7 @@ interface RenderedFile {
   readonly template: Template;
   /** What the last complete evaluation has read. An evaluation that lacks data may not reach all of it. */
   sources: ReadonlySet<Watched>;
-  /** The pauses before each further reading of its data, until a failure is final. */
-  rereadPausesMs: number[];
+  readonly failure: FileFailure;
 }
 
 /** Keeps the files up to date. Returns the exit code of a failed command. @throws CommandFailed */
@@ -53,71 +51,63 @@ export async function renderFiles(client: Client, targets: readonly Target[], op
     target,
     template: parsed(target.input),
     sources: new Set(),
-    rereadPausesMs: [0],
+    failure: new FileFailure(target.output),
   }));
   const reloads = new Reloads(
     targets.flatMap(({ command }) => command ?? []),
     options,
   );
-  return Promise.race([reloads.failure, keepRendered(files, new SourceCache(client, options), reloads, options)]);
+  try {
+    await Promise.race([reloads.failure, keepRendered(files, new SourceCache(client, options), reloads, options)]);
+  } catch (cause) {
+    // A command that was abandoned would run again at every start.
+    await reloads.finish().catch(() => undefined);
+    throw cause;
+  }
+  return reloads.finish();
 }
 
+/** Returns only with `isOnce`. @throws CommandFailed */
 async function keepRendered(
   files: readonly RenderedFile[],
   known: SourceCache,
   reloads: Reloads,
   { isOnce, debounce }: RenderOptions,
-): Promise<number> {
+): Promise<void> {
   let reported: ReadonlySet<string> = new Set();
   for (;;) {
-    const unresolved: (readonly string[])[] = [];
+    const outcomes: Outcome[] = [];
     const used = new Set<Watched>();
     for (const file of files) {
-      const { rendered, sources, isLoading } = renderOrReread(file, known);
-      if (!isLoading) file.sources = sources;
+      const sources = new Set<Watched>();
+      const outcome = render(file, known, sources);
+      outcomes.push(outcome);
+      if (outcome.kind !== "loading") file.sources = sources;
       for (const source of sources.union(file.sources)) used.add(source);
-      if (rendered instanceof Uint8Array) reloads.write(file.target.output, rendered, file.target.command);
-      else unresolved.push(rendered);
+      if (outcome.kind === "rendered") reloads.write(file.target.output, outcome.bytes, file.target.command);
+      if (outcome.kind !== "failed") file.failure.pass(outcome.kind === "rendered");
+      else file.failure.fail(outcome.error, isOnce || outcome.error instanceof Denied, performance.now());
     }
     known.keepOnly(used);
-    const missing = new Set(unresolved.flat());
+    const missing = new Set(outcomes.flatMap((outcome) => (outcome.kind === "missing" ? outcome.names : [])));
     for (const what of missing) if (!reported.has(what)) say.info(`There is no ${what}: waiting for it`);
     reported = missing;
     reloads.start();
-    if (isOnce && unresolved.length === 0) return reloads.finish();
-    await known.nextBatch(debounce);
+    if (isOnce && outcomes.every(({ kind }) => kind === "rendered")) return;
+    const dueAt = Math.min(...files.map(({ failure }) => failure.dueAt));
+    await known.nextBatch(debounce, dueAt === Infinity ? undefined : Math.max(0, dueAt - performance.now()));
   }
 }
 
-interface Evaluation {
-  /** The file's content, or the names of its missing dependencies. The list is empty while some are loading. */
-  readonly rendered: Uint8Array | readonly string[];
-  readonly sources: ReadonlySet<Watched>;
-  readonly isLoading: boolean;
-}
+/** The result of one evaluation of a template. */
+type Outcome =
+  | { readonly kind: "rendered"; readonly bytes: Uint8Array }
+  | { readonly kind: "loading" }
+  | { readonly kind: "missing"; readonly names: readonly string[] }
+  | { readonly kind: "failed"; readonly error: Error };
 
-/**
- * Each source learns of a change on its own. So a template may fail only because it has followed outdated data, such as
- * a list with a datacenter that was just unlinked. A failure is final if it recurs with data that was read after it.
- * @throws CommandFailed
- */
-function renderOrReread(file: RenderedFile, known: SourceCache): Evaluation {
-  const sources = new Set<Watched>();
-  try {
-    const evaluation = render(file, known, sources);
-    if (!evaluation.isLoading) file.rereadPausesMs = [0, LAG_MS];
-    return evaluation;
-  } catch (cause) {
-    const pauseMs = file.rereadPausesMs.shift();
-    const hasUsedData = sources.values().some(({ state }) => state !== undefined && !(state instanceof Error));
-    if (pauseMs === undefined || !hasUsedData) throw cause;
-    known.reread(sources, pauseMs);
-    return { rendered: [], sources, isLoading: true };
-  }
-}
-
-/** Adds what it reads to `sources`. @throws CommandFailed for an error of the template, or of a source that it needs */
-function render({ template, target }: RenderedFile, known: SourceCache, sources: Set<Watched>): Evaluation {
+/** Adds what it reads to `sources`. @throws CommandFailed for an error that no change of data can mend */
+function render({ template, target }: RenderedFile, known: SourceCache, sources: Set<Watched>): Outcome {
   const missing: string[] = [];
   let isKnown = true;
   let text = "";
@@ -138,11 +128,12 @@ function render({ template, target }: RenderedFile, known: SourceCache, sources:
     });
   } catch (cause) {
     // Functions get nil in place of missing data, and may reject it.
-    if (isKnown && missing.length === 0) throw failureOf(target.input, cause);
+    if (isKnown && missing.length === 0) failure = failureOf(target.input, cause);
   }
-  if (failure !== undefined) throw failure;
-  if (!isKnown) return { rendered: [], sources, isLoading: true };
-  return { rendered: missing.length > 0 ? missing : toBytes(text), sources, isLoading: false };
+  if (failure !== undefined && sources.size === 0) throw failure;
+  if (failure !== undefined) return { kind: "failed", error: failure };
+  if (!isKnown) return { kind: "loading" };
+  return missing.length > 0 ? { kind: "missing", names: missing } : { kind: "rendered", bytes: toBytes(text) };
 }
 
 function parsed(input: string): Template {
@@ -154,7 +145,9 @@ function parsed(input: string): Template {
   }
 }
 
-function failureOf(input: string, cause: unknown): unknown {
+/** @throws the cause if it is no error of the template */
+function failureOf(input: string, cause: unknown): CommandFailed {
   if (isStackOverflow(cause)) return new CommandFailed(`${input}: blocks, brackets or values are nested too deeply`);
-  return cause instanceof TemplateError ? new CommandFailed(`${input}, ${cause.message}`) : cause;
+  if (cause instanceof TemplateError) return new CommandFailed(`${input}, ${cause.message}`);
+  throw cause;
 }

@@ -30,7 +30,7 @@ export function replace(output: string, bytes: Uint8Array): void {
     if (now !== undefined && !now.isFile()) writeFileSync(output, bytes);
     else {
       const file = targetOf(output);
-      replaceFile(file, { bytes, now, part: `${file}.part-${crypto.randomUUID()}` });
+      replaceFile(file, { bytes, now, part: `${file}.part-${crypto.randomUUID()}`, flush: true });
     }
   } catch (cause) {
     throw new CommandFailed(`Cannot write ${output}: ${messageOf(cause)}`);
@@ -49,12 +49,14 @@ interface Replacement {
   readonly now: Stats | undefined;
   /** The name of the unfinished file, in the same directory. */
   readonly part: string | Buffer;
+  /** Whether the content is synced to disk before it gets its name, so that a power cut leaves no file of zeros. */
+  readonly flush?: boolean;
 }
 
 /** The file keeps its owner, mode and access control list, so that only the same users can read it. */
-export function replaceFile(file: string | Buffer, { bytes, now, part }: Replacement): void {
+export function replaceFile(file: string | Buffer, { bytes, now, part, flush = false }: Replacement): void {
   try {
-    writeFileSync(part, bytes, { flag: "wx", mode: now === undefined ? 0o666 : 0o600 });
+    writeFileSync(part, bytes, { flag: "wx", mode: now === undefined ? 0o666 : 0o600, flush });
     try {
       if (now !== undefined) {
         chownSync(part, now.uid, now.gid);
@@ -64,7 +66,7 @@ export function replaceFile(file: string | Buffer, { bytes, now, part }: Replace
       renameSync(part, file);
     } catch {
       // A single file that is mounted into a container cannot be replaced, nor can a file be given to another user.
-      writeFileSync(file, bytes);
+      writeFileSync(file, bytes, { flush });
     }
   } finally {
     rmSync(part, { force: true });

@@ -10,6 +10,7 @@ const BLOCKING_QUERIES_MAX = 200;
 const DRAIN_MS_MAX = 1000;
 /** How long loaded sources wait for the next one, whose datacenter may be down. */
 const LOAD_GAP_MS_MAX = 100;
+const REJECTED_RETRY_MS = 5000;
 
 /** Changes are batched until there was none for `minMs`, but for at most `maxMs`. */
 export interface Debounce {
@@ -20,9 +21,9 @@ export interface Debounce {
 /** A source that is being watched. */
 export interface Watched {
   readonly source: Source;
-  /** Undefined while it loads. An error, such as a denial, has ended the watch. */
+  /** Undefined while it loads. After an error, such as a denial, it is read again every few seconds. */
   state: State | Error | undefined;
-  stop: AbortController;
+  readonly stop: AbortController;
 }
 
 /** The current state of each requested source. A source is watched from its first use until `keepOnly` omits it. */
@@ -49,22 +50,8 @@ export class SourceCache {
     if (known !== undefined) return known;
     const watched: Watched = { source, state: undefined, stop: new AbortController() };
     this.#watched.set(id, watched);
-    void this.#follow(watched, 0);
+    void this.#follow(watched);
     return watched;
-  }
-
-  /** Discards the states of these sources, and loads them again after the pause. */
-  reread(sources: Iterable<Watched>, pauseMs: number): void {
-    for (const watched of sources) {
-      // A file that has vanished would lose its last content. It is polled anyway.
-      if (watched.source.kind === "file" && !(watched.state instanceof Error)) continue;
-      watched.stop.abort();
-      watched.stop = new AbortController();
-      watched.state = undefined;
-      void this.#follow(watched, pauseMs);
-    }
-    // A template that reads only files has no source that would wake it.
-    setTimeout(() => this.#notify(), pauseMs);
   }
 
   keepOnly(used: ReadonlySet<Watched>): void {
@@ -90,9 +77,9 @@ export class SourceCache {
     return hasChanged;
   }
 
-  /** Waits for a change, and for those that belong to its batch. */
-  async nextBatch(debounce: Debounce | undefined): Promise<void> {
-    await this.changed();
+  /** Waits for a change, and for those that belong to its batch. Without a change, it returns after `waitMs`. */
+  async nextBatch(debounce: Debounce | undefined, waitMs: number | undefined): Promise<void> {
+    if (!(await this.changed(waitMs))) return;
     const { minMs = 0, maxMs = 0 } = debounce ?? {};
     const end = performance.now() + maxMs;
     // A template's sources are discovered step by step. That is not a change, so it is not debounced.
@@ -126,18 +113,19 @@ export class SourceCache {
     this.#hasChanged = false;
   }
 
-  async #follow(watched: Watched, pauseMs: number): Promise<void> {
+  async #follow(watched: Watched): Promise<void> {
     const { signal } = watched.stop;
     const isPolled = (): boolean => {
       if (this.#blocking.size < BLOCKING_QUERIES_MAX && !signal.aborted) this.#blocking.add(watched);
       return !this.#blocking.has(watched);
     };
-    if (pauseMs > 0) await Bun.sleep(pauseMs);
-    try {
-      for await (const state of follow(this.#client, watched.source, { signal, isPolled, isStale: this.#isStale }))
-        if (!signal.aborted) this.#update(watched, state);
-    } catch (cause) {
-      if (!signal.aborted) this.#update(watched, cause instanceof Error ? cause : new CommandFailed(String(cause)));
+    for (; !signal.aborted; await Bun.sleep(REJECTED_RETRY_MS)) {
+      try {
+        for await (const state of follow(this.#client, watched.source, { signal, isPolled, isStale: this.#isStale }))
+          if (!signal.aborted) this.#update(watched, state);
+      } catch (cause) {
+        if (!signal.aborted) this.#update(watched, cause instanceof Error ? cause : new CommandFailed(String(cause)));
+      }
     }
   }
 
@@ -145,10 +133,6 @@ export class SourceCache {
     this.#hasLoaded ||= watched.state === undefined;
     watched.state = state;
     this.#batch.add(watched);
-    this.#notify();
-  }
-
-  #notify(): void {
     this.#hasChanged = true;
     this.#onChange?.();
   }

@@ -15,11 +15,15 @@ for (const at of [1, 2, 3])
   });
 
 async function rendered(Rules, name, field) {
+  return renderedText(Rules, `{{ range service "${name}" }}{{ .${field} }} {{ end }}`);
+}
+
+async function renderedText(Rules, text, flags = ["--once"]) {
   const { ID } = await put("acl/policy", { Name: crypto.randomUUID(), Rules });
   const { SecretID } = await put("acl/token", { Policies: [{ ID }] });
   const cwd = temporaryFolder();
-  writeFileSync(join(cwd, "in"), `{{ range service "${name}" }}{{ .${field} }} {{ end }}`);
-  const { code } = await konsul(["watch", "--once", "--template", "in:out", "--token", SecretID], {
+  writeFileSync(join(cwd, "in"), text);
+  const { code } = await konsul(["watch", ...flags, "--template", "in:out", "--token", SecretID], {
     url: leader.url,
     cwd,
   });
@@ -38,3 +42,22 @@ test("the nodes' names need the permission for all of them, and a denied service
   expect(await rendered(`${SERVICES} node_prefix "" { policy = "read" }`, "web", "Node")).toBe("n1 n2 n3 ");
   expect(await rendered('node_prefix "" { policy = "read" }', "web", "Address")).toBe(1);
 });
+
+test.each(["tree", "ls"])("%s needs no slash for the keys below a permitted prefix", async (name) => {
+  for (const key of ["shop/a", "shopping"]) await put(`kv/${key}`, "1");
+  const keysOf = async (permitted, prefix) =>
+    renderedText(
+      `key_prefix "${permitted}" { policy = "list" }`,
+      `{{ range ${name} "${prefix}" }}{{ .Path }} {{ end }}`,
+    );
+  expect(await keysOf("shop/", "shop")).toBe("shop/a ");
+  expect(await keysOf("", "shop")).toBe("shop/a shopping ");
+  expect(await keysOf("shop/", "pay")).toBe(1);
+});
+
+test.each(['{{ key "a" }}', '{{ tree "a" }}', "{{ nodes }}", '{{ node "n1" }}', '{{ service "web" }}'])(
+  "a denial of %s ends a running watch",
+  async (text) => {
+    expect(await renderedText('key "other" { policy = "read" }', text, [])).toBe(1);
+  },
+);

@@ -1,13 +1,12 @@
 import { TOKEN_SOURCE_HEADER } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import { standardError } from "../../../disk/index.ts";
-import { ConsulClient, RETRY_MS, Unreachable } from "../../index.ts";
+import { ConsulClient } from "../../index.ts";
 import type { FileWatch, HttpHandler } from "./watch-definitions.ts";
+import { retriedRequest } from "../watch-request.ts";
 import { watchUpdates, runHandler, type WatchUpdate } from "../watch-types.ts";
 import type { LocalApi } from "./local-api.ts";
 
-/** Permissions are often granted after the servers start. */
-const REJECTED_RETRY_MS = 10_000;
 const SHOWN = 200;
 
 /** Runs the watches of configuration files. */
@@ -53,19 +52,7 @@ async function follow({ watch, handler, at }: FileWatch, client: ConsulClient, h
     if (message !== lastError) standardError.writeLine(`==> ${at}: ${message}`);
     lastError = message;
   };
-  const updates = watchUpdates(watch, async (path, query) => {
-    try {
-      return await client.request(path, { query, expected: [404] });
-    } catch (cause) {
-      // The agent has just started, or its cluster has no leader.
-      if (cause instanceof Unreachable) await Bun.sleep(RETRY_MS);
-      else {
-        report(cause);
-        await Bun.sleep(REJECTED_RETRY_MS);
-      }
-      return undefined;
-    }
-  });
+  const updates = watchUpdates(watch, retriedRequest(client, { report, needsAgentAtStart: false }));
   for await (const one of updates) {
     if (hasEnded()) return;
     try {
