@@ -57,6 +57,7 @@ test.each([
   ["default_allow", { ...ACL, "acl.default_policy": "allow" }],
   ["weak_bootstrap_token", { ...ACL, "acl.initial_management_token": "root" }],
   ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_file": TOKEN }],
+  ["literal_asterisk", { "history.exclude": ["a/", "vault/*"] }],
   ["open_cors", { "http.cors_origins": ["*"] }],
   ["open_scripts", { ...PUBLIC, insecure: true, "checks.scripts": true }],
   ["readable_secret", { ...HTTPS, "tls.key_file": file("open-key", 0o644) }],
@@ -73,7 +74,7 @@ test("sound configurations, and those of a development agent, get no finding", (
   file("services/web.yaml", 0o644, "token: t");
   for (const settings of [
     {},
-    { ...PUBLIC, insecure: true },
+    { ...PUBLIC, insecure: true, "history.exclude": ["vault/"] },
     { ...MAPPED, "etcd.ca_file": CA },
     { ...HTTPS, ...ETCD, "tls.ca_file": CERT },
     { ...PUBLIC, ...ACL, ...PEERS, "agents.join_tokens": ["other"] },

@@ -29,6 +29,7 @@ export function settingFindings(config: Config, isDev: boolean): readonly Findin
     ...placeholderFindings(config),
     ...scriptFindings(config),
     ...backupFindings(config),
+    ...historyFindings(config),
   ];
 }
 
@@ -204,4 +205,11 @@ function* backupFindings({ backup }: Config): Generator<Finding> {
       "is false, so whoever can read or write the backups can read or forge all data. Set backup.key_file";
     yield { code: "unencrypted_backup", setting: "backup.encrypt", message };
   }
+}
+
+function* historyFindings({ history }: Config): Generator<Finding> {
+  const prefixes = history.exclude.filter((prefix) => prefix.includes("*"));
+  if (prefixes.length === 0) return;
+  const message = `takes prefixes, so the * in ${prefixes.map((one) => JSON.stringify(one)).join(", ")} matches only an asterisk, and the history records the values of other keys. List each prefix without it`;
+  yield { code: "literal_asterisk", setting: "history.exclude", message };
 }
