@@ -50,7 +50,13 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "kv export": { lines: ["konsul kv export app/ > app.jsonl", "konsul kv export app/ --dir config"] },
   "kv env": { lines: ["konsul kv env app/ -- printenv PORT", "konsul kv env app/"] },
   "kv import": { lines: ["konsul kv import app.jsonl"] },
-  "kv sync": { lines: ["konsul kv sync config app/ --prune --dry-run", "konsul kv sync config app/ --prune --yes"] },
+  "kv sync": {
+    lines: [
+      "konsul kv sync config app/ --prune --strict --dry-run",
+      "konsul kv sync config app/ --prune --strict --yes",
+      "konsul kv sync --from-keys app/ next/app/ --prune --exclude secrets/ --yes",
+    ],
+  },
   "kv mirror": {
     lines: ["konsul kv mirror app/ --from east --from-token-file east.token --service mirror-app"],
     notRun: "needs a second cluster",

@@ -428,6 +428,36 @@ test("a prefix with a dot segment and invalid JSON or YAML get warnings, and are
   expect(problems).not.toMatch(/secret|PREFIX|ok.json is/);
 });
 
+test("--strict names every malformed value with its line, and writes nothing", async () => {
+  const invalid = {
+    "a.json": ['{\n"a": secret}', 2],
+    "alias.yaml": ["a: &a 1\nb: *a\nc: *secret\n", 3],
+    "conflict.yaml": ["# hosts\n<<<<<<< HEAD\n- a\n=======\n- b\n>>>>>>> main\n", 2],
+    "empty.json": ["", 1],
+    "latin.yml": [Buffer.from("a: 1\nb: \xE9\n", "latin1"), 2],
+    "second.yaml": ["a: 1\n---\na: 1\na: 2\n", 4],
+  };
+  const valid = { "ok.json": "{}", "empty.yaml": "", "ok.yaml": "a: &a [1]\nb: *a\nc: |\n  <<<<<<< x\n" };
+  const root = tree({ ...valid, ...Object.fromEntries(Object.entries(invalid).map(([name, [text]]) => [name, text])) });
+  await konsul(`kv sync ${root} loose --yes`);
+  for (const source of [root, "--from-keys loose"])
+    for (const flags of ["--yes", "--dry-run", "--dry-run --json", "--check"]) {
+      const { code, problems } = await konsul(`kv sync ${source} strict --strict ${flags}`);
+      const named = problems.matchAll(/\/(\S+) is not valid \w+: line (\d+)/g);
+      expect([code, Array.from(named, ([, name, line]) => [name, Number(line)])]).toEqual([
+        1,
+        Object.entries(invalid).map(([name, [, line]]) => [name, line]),
+      ]);
+      expect(problems).not.toContain("secret");
+    }
+  expect(await entries("strict/")).toEqual([]);
+  // Neither a skipped key nor a malformed value that stays is a failure.
+  await put("loose/ttl", "1", "&ttl=1h");
+  expect((await konsul(`kv sync ${root} loose --strict --prune --exclude a.json --yes`)).code).toBe(0);
+  expect((await konsul(`kv sync ${tree(valid)} strict --strict --yes`)).code).toBe(0);
+  expect(await values("strict/")).toEqual(valid);
+});
+
 test("one line counts the folders of Consul's web UI", async () => {
   for (const name of Object.keys(many(12))) await put(`ui/${name}/`, "");
   await put("ui/value/", "1");

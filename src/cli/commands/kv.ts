@@ -196,17 +196,27 @@ export const KV_COMMANDS: readonly Command[] = [
     note: TTL_NOTE,
     load: async () => (await import("../kv/import.ts")).importKeys,
   }),
-  agentCommand("kv sync", "Make the keys under a prefix equal to the files of a directory", {
+  agentCommand("kv sync", "Make the keys under a prefix equal to the files of a directory, or to another prefix", {
     positionals: [
-      { name: "DIR", help: "each file is a key, and its bytes are the value; dot files are skipped" },
+      {
+        name: "DIR",
+        help: "each file is a key, and its bytes are the value; dot files are skipped. With --from-keys, the source's prefix",
+      },
       { name: "PREFIX", help: "the prefix of the keys; app means app/" },
     ],
     flags: [
-      { name: "prune", help: "also delete the keys that have no file" },
+      { name: "from-keys", help: "promote the keys under the prefix DIR, with their flags, instead of reading files" },
+      {
+        name: "source-at",
+        value: "INDEX",
+        help: "with --from-keys: promote the source as it was at this index or time (default: now)",
+      },
+      { name: "prune", help: "also delete the keys that the source lacks" },
+      { name: "strict", help: "change nothing if a .json, .yaml or .yml value to be written is malformed" },
       {
         name: "exclude",
         value: "GLOB",
-        help: "neither read nor change the files and keys that match, at any depth; a leading / anchors the pattern",
+        help: "neither read nor change the files and keys that match, at any depth or by their full name; a leading / anchors the pattern",
         isRepeatable: true,
       },
       { ...DRY_RUN, help: "print the plan, and change nothing" },
@@ -218,7 +228,7 @@ export const KV_COMMANDS: readonly Command[] = [
       { name: "trim-newline", help: "remove one final newline from each text file's value" },
       { ...YES, help: "apply the plan without asking; required unless on a terminal" },
     ],
-    note: "Locks, keys with a TTL or lease, and keys that cannot be files are left alone and named. A key that changes between plan and write is not overwritten, and the exit code is 1.",
+    note: "Locks, keys with a TTL or lease, and, with a directory, keys that cannot be files are left alone and named. A key that changes between plan and write is not overwritten, and the exit code is 1.",
     load: async () => (await import("../kv/sync.ts")).sync,
   }),
   agentCommand("kv mirror", "Keep the keys under a prefix equal to those of a linked datacenter", {
@@ -233,7 +243,7 @@ export const KV_COMMANDS: readonly Command[] = [
       {
         name: "exclude",
         value: "GLOB",
-        help: "neither copy nor change the keys that match, at any depth; a leading / anchors the pattern",
+        help: "neither copy nor change the keys that match, at any depth or by their full name; a leading / anchors the pattern",
         isRepeatable: true,
       },
       { name: "once", help: "make one pass, and exit" },

@@ -1,18 +1,18 @@
 // Which keys correspond to files. Export and sync share this rule, so a sync never prunes what an export left out.
-import { canonicalKey, keyBytes, LOCK_LABEL, printable, targetHold, urlKey } from "../../base/index.ts";
+import { canonicalKey, keyBytes, LOCK_LABEL, printable, targetHold } from "../../base/index.ts";
 import { toFields, toStored } from "../../bulk/index.ts";
-import { failure, type Client } from "../agent-api/client.ts";
-import { listIn, toRecord } from "../agent-api/json-record.ts";
+import type { Client } from "../agent-api/client.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { Skipped } from "./bulk-change.ts";
 import { KeyPages } from "./key-pages.ts";
-import { pathOf } from "./keys.ts";
+import { isReadInPart, readableKey, readableNames } from "./readable-keys.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const PAGE_ROWS = 1000;
+export const EXCLUDED = { reason: "exclude_flag", sharedWarning: "because of --exclude" };
+
 const NAME_BYTES_MAX = 255;
 /** Linux allows 4,096, and the rest is for the directory's own path. */
 const PATH_BYTES_MAX = 3072;
@@ -35,6 +35,8 @@ interface ReadOptions {
   readonly isExcluded?: PathTest;
   /** The parameter `consistent` of the list. */
   readonly consistent?: "true" | "false";
+  /** False: the keys are compared with other keys, so any name is fit. */
+  readonly areFiles?: boolean;
 }
 
 /** `app` means `app/`, which does not match `app2/`. */
@@ -46,19 +48,17 @@ export function directoryPrefix(given: string): string {
 export async function readFileKeys(
   client: Client,
   prefix: string,
-  { isExcluded, consistent = "true" }: ReadOptions,
+  { isExcluded, consistent = "true", areFiles = true }: ReadOptions,
 ): Promise<FileKeys> {
   const [keys, leftAlone] = [new Map<string, Fields>(), new Map<string, Fields>()];
   const skipped: Skipped[] = [];
-  const firstKeyPath = pathOf(undefined, { prefix, limit: "1" });
   const read = async (): Promise<void> => {
-    const isPartial = isExcluded !== undefined && (await client.request("GET", firstKeyPath)).status === 403;
+    const isPartial = isExcluded !== undefined && (await isReadInPart(client, prefix));
     for await (const fields of isPartial ? readableKeys(client, prefix) : listedKeys(client, { prefix, consistent })) {
       const key = String(fields["key"]);
-      const skip =
-        isExcluded?.(key.slice(prefix.length)) === true
-          ? { reason: "exclude_flag", sharedWarning: "because of --exclude" }
-          : skipOf(key, prefix, fields);
+      const path = key.slice(prefix.length);
+      const hold = isExcluded?.(path) === true ? EXCLUDED : holdOf(fields);
+      const skip = hold ?? (areFiles ? unfitName(path, fields) : undefined);
       (skip === undefined ? keys : leftAlone).set(key, fields);
       if (skip !== undefined) skipped.push({ key, ...skip });
     }
@@ -68,7 +68,7 @@ export async function readFileKeys(
     keys,
     skipped,
     leftAlone,
-    parents: new Set([...keys.keys()].flatMap(directoriesOf).filter((one) => keys.has(one))),
+    parents: new Set((areFiles ? [...keys.keys()] : []).flatMap(directoriesOf).filter((one) => keys.has(one))),
   };
 }
 
@@ -76,31 +76,28 @@ async function* listedKeys(client: Client, parameters: Readonly<Record<string, s
   for await (const page of new KeyPages(client).all(parameters)) yield* page.map(toFields);
 }
 
-/** A list with values is denied as a whole if any key is, so the readable keys are read one by one. */
 async function* readableKeys(client: Client, prefix: string): AsyncGenerator<Fields> {
-  const query = { prefix, rows: "true", readable: "true", consistent: "true", limit: String(PAGE_ROWS) };
-  for (let offset = 0; ; offset += PAGE_ROWS) {
-    const rows = listIn(await client.json("GET", pathOf(undefined, { ...query, offset: String(offset) })), "rows");
-    if (offset === 0)
-      say.warn(
-        printable(`This token cannot read all keys under "${prefix}". The others stay, and it cannot undo a sync`),
-      );
-    for (const { key } of rows) {
-      const response = await client.request("GET", pathOf(urlKey(String(key)), { consistent: "true" }));
-      if (response.status < 300) yield toRecord(response.bytes);
-      else if (response.status !== 404) throw failure(response);
-    }
-    if (rows.length < PAGE_ROWS) return;
+  const names = await readableNames(client, prefix);
+  say.warn(printable(`This token cannot read all keys under "${prefix}". The others stay, and it cannot undo a sync`));
+  for (const key of names) {
+    const fields = await readableKey(client, key);
+    if (fields !== undefined) yield fields;
   }
 }
 
-function skipOf(key: string, prefix: string, fields: Fields): Omit<Skipped, "key"> | undefined {
+/** Why a listed key is no configuration: it belongs to a lock, or expires. Undefined: it is data. */
+export function holdOf(fields: Fields): Omit<Skipped, "key"> | undefined {
   const { state } = toStored(fields);
   // `konsul lock` leaves its label in a key that no session holds.
   const holder =
     targetHold(state, undefined)?.reason ?? (LOCK_LABEL.test(state.value ?? "") ? "lock_record" : undefined);
-  const reason = holder ?? ("expires" in fields ? "ttl" : pathProblem(key.slice(prefix.length)));
-  const isFolder = reason === "file_name" && key.endsWith("/") && fields["value"] === "";
+  const reason = holder ?? ("expires" in fields || "ttl" in fields ? "ttl" : undefined);
+  return reason === undefined ? undefined : { reason };
+}
+
+function unfitName(path: string, fields: Fields): Omit<Skipped, "key"> | undefined {
+  const reason = pathProblem(path);
+  const isFolder = reason === "file_name" && String(fields["key"]).endsWith("/") && fields["value"] === "";
   if (isFolder)
     return { reason, sharedWarning: "with a trailing slash and no value, as Consul's web UI creates for folders" };
   return reason === undefined ? undefined : { reason };

@@ -28,6 +28,8 @@ interface PlanOptions {
   readonly verb: "restore" | "sync";
   readonly prefix: string;
   readonly plan: Comparison;
+  /** The values come from files. Others may exceed the limit of a value, as a cluster has accepted them before. */
+  readonly isNewInput?: boolean;
 }
 
 /** The plan of a sync or a restore, which is shown before it is written. */
@@ -91,9 +93,8 @@ export class PlannedChange {
     return change;
   }
 
-  /** A backup has values that a cluster has accepted before, whereas files are new input. */
   #sized(sender: Sender): Sender {
-    return this.#options.verb === "restore" ? allowingLargeValues(sender) : sender;
+    return this.#options.isNewInput === true ? sender : allowingLargeValues(sender);
   }
 
   #newChange(isDryRun: boolean): BulkChange {

@@ -24,7 +24,8 @@ export async function showDifferences(
   const differences: Fields[] = [];
   for (const { key, effect, wanted } of steps.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
     const before = keys.get(key) ?? null;
-    const after = wanted === undefined ? null : { value: wanted.value, value_base64: wanted.value_base64 };
+    const flags = args.has("from-keys") && wanted !== undefined ? JSON.rawJSON(wanted.flags) : undefined;
+    const after = wanted === undefined ? null : { value: wanted.value, value_base64: wanted.value_base64, flags };
     const last = args.has("check") && differences.length < LAST_CHANGES_MAX ? await lastChange(client, key) : undefined;
     differences.push({ key, effect, before, after, last_change: last });
     if (args.has("json")) continue;

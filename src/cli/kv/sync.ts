@@ -1,10 +1,9 @@
-import { isUtf8 } from "node:buffer";
 import { join } from "node:path";
 import { printable, SEMAPHORE_FLAGS } from "../../base/index.ts";
 import {
   compare,
   foundOf,
-  isSameValue,
+  isSameEntry,
   toEntry,
   toStored,
   valueBytes,
@@ -17,35 +16,52 @@ import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { keysText, type BulkChange, type Skipped } from "./bulk-change.ts";
-import { directoriesOf, directoryPrefix, exclusionOf, readFileKeys, type FileKeys } from "./file-keys.ts";
+import { directoriesOf, directoryPrefix, readFileKeys, type FileKeys } from "./file-keys.ts";
 import { PlannedChange } from "./planned-change.ts";
-import { directoryNames, readDirectory, type Directory } from "./read-directory.ts";
-import { showDifferences, valueFields } from "./sync-differences.ts";
+import type { Directory } from "./read-directory.ts";
+import { showDifferences } from "./sync-differences.ts";
+import { syncSourceOf, type SourceContent } from "./sync-source.ts";
+import { checkSyntax } from "./sync-syntax.ts";
 import { syncWarnings } from "./sync-warnings.ts";
 import { hasHistory, NO_UNDO } from "./undo.ts";
 
 const EMPTY = "empty_directory";
 const LARGE = "This sync does not fit one transaction (64 keys, and limits.max_txn_bytes)";
 
-/** Makes the keys under a prefix equal to the files of a directory. */
+/** Makes the keys under a prefix equal to the files of a directory, or to the keys under another prefix. */
 export async function sync(args: ParsedArgs): Promise<number> {
-  const [directory = "", given = ""] = args.positionals;
-  const [client, prefix] = [new Client(args), directoryPrefix(given)];
+  const [client, prefix] = [new Client(args), directoryPrefix(args.positionals[1] ?? "")];
   // An unset shell variable must not empty the store.
   if (prefix === "" && args.has("prune")) throw new UsageError("--prune needs a PREFIX that is not empty");
-  const isExcluded = exclusionOf(args.all("exclude"), [prefix, ...directoryNames(directory, args.all("exclude"))]);
-  const current = await readFileKeys(client, prefix, args.has("exclude") ? { isExcluded } : {});
-  const found = await readDirectory(directory, isExcluded);
+  const source = syncSourceOf(args, prefix);
+  const areFiles = !args.has("from-keys");
+  // The target is read first, so that a sync with an older source gets a conflict instead of undoing a newer one.
+  const current = await readFileKeys(client, prefix, {
+    areFiles,
+    ...(args.has("exclude") && { isExcluded: source.isExcluded }),
+  });
+  const found = await source.read(client);
   const { plan, unwritable, notes } = await planSync(args, prefix, found, current);
-  if (found.files.size === 0 && (plan.steps.length > 0 || plan.skipped.some(({ reason }) => reason === EMPTY)))
+  if (found.values.size === 0 && (plan.steps.length > 0 || plan.skipped.some(({ reason }) => reason === EMPTY)))
     throw new CommandFailed(
-      `Nothing was changed, as ${directory} has no files. To delete all keys, use konsul kv delete --recurse`,
+      printable(
+        `Nothing was changed, as ${source.name} has no ${areFiles ? "files" : "keys to sync"}. To delete all keys, use konsul kv delete --recurse`,
+      ),
     );
-  for (const warning of await syncWarnings(args, { prefix, plan, files: found.files, keys: current.keys }))
+  for (const warning of syncWarnings(args, { prefix, plan, files: found.values, keys: current.keys }))
     say.warn(printable(warning));
-  const writer = new PlannedChange(args, client, { verb: "sync", prefix, plan });
+  await checkSyntax(plan.steps, {
+    isStrict: args.has("strict"),
+    nameOf: (key) => (areFiles ? `The file of ${key}` : `The value of ${source.name}${key.slice(prefix.length)}`),
+  });
+  const origin = originOf(source.name, found);
+  const writer = new PlannedChange(args, client, { verb: "sync", prefix, plan, isNewInput: areFiles });
   const report = async (change: BulkChange, fields: object, more: readonly string[] = []): Promise<number> =>
-    change.report(client, { prefix, synced: change.run.keyCount, ...fields }, [...notes, ...more]);
+    change.report(client, { prefix, ...origin.fields, synced: change.run.keyCount, ...fields }, [
+      ...origin.notes,
+      ...notes,
+      ...more,
+    ]);
   const show = async (): Promise<unknown> => showDifferences(args, client, plan.steps, current.keys);
   if (args.has("check")) {
     const [drift, keys] = [[...plan.steps, ...unwritable], new Map([...current.keys, ...current.leftAlone])];
@@ -57,7 +73,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
   const canUndo = plan.steps.length === 0 || (await hasHistory(client));
   if (plan.steps.length > 0 && !args.has("yes")) {
     await show();
-    const summary = [writer.preview().summary(), ...(canUndo ? [] : [NO_UNDO])].join(". ");
+    const summary = [writer.preview().summary(), ...origin.notes, ...(canUndo ? [] : [NO_UNDO])].join(". ");
     if (!shouldPrompt(args)) throw new CommandFailed(`${summary}. Nothing was changed. Add --yes to confirm`);
     await confirmOrCancel(`${summary}. Continue?`);
   }
@@ -82,30 +98,39 @@ export async function sync(args: ParsedArgs): Promise<number> {
   );
 }
 
-/** The files are restored like a backup, and then the deletions are narrowed. `unwritable`: drift of skipped keys. */
+/** What the output says about a source that is a prefix, so that a later sync can promote the same state. */
+function originOf(
+  source: string,
+  { index }: SourceContent,
+): { readonly fields: object; readonly notes: readonly string[] } {
+  if (index === undefined) return { fields: {}, notes: [] };
+  return { fields: { source, source_index: index }, notes: [printable(`Source: ${source} at index ${index}`)] };
+}
+
+/** The source is restored like a backup, and then the deletions are narrowed. `unwritable`: drift of skipped keys. */
 async function planSync(
   args: ParsedArgs,
   prefix: string,
-  { files, empty }: Directory,
+  { values, empty, skipped: ofSource }: SourceContent,
   { keys, parents, skipped, leftAlone }: FileKeys,
 ): Promise<{
   readonly plan: Comparison;
   readonly unwritable: readonly PlannedStep[];
   readonly notes: readonly string[];
 }> {
-  const all = Array.from(files, ([path, content]) => {
+  const all = Array.from(values, ([path, value]) => {
     const key = prefix + path;
-    const value = args.has("trim-newline") ? withoutFinalNewline(content) : content;
-    return { key, ...valueFields(value), flags: keys.has(key) ? toEntry(keys.get(key)).flags : "0" };
+    const existing = keys.get(key) ?? leftAlone.get(key);
+    return { ...value, key, flags: value.flags ?? (existing === undefined ? "0" : toEntry(existing).flags) };
   });
   const wanted = all.filter(({ key }) => !leftAlone.has(key));
   const blocked = all.flatMap((file): PlannedStep[] => {
     const found = leftAlone.get(file.key);
-    if (found === undefined || isSameValue(toEntry(found), file)) return [];
+    if (found === undefined || isSameEntry(toEntry(found), file)) return [];
     return [{ key: file.key, effect: "changed", index: Number(found["modify_index"]), wanted: file }];
   });
   const { steps, unchanged } = await compare(
-    Array.from(keys.values(), toStored),
+    keys.entries().flatMap(([key, fields]) => (ofSource.has(key.slice(prefix.length)) ? [] : [toStored(fields)])),
     wanted.map((entry) => foundOf(entry, {})),
   );
   const differing = new Set(blocked.map(({ key }) => key));
@@ -126,15 +151,18 @@ async function planSync(
   const emptied = extra.filter(({ key }) =>
     directoriesOf(key.slice(prefix.length)).some((one) => empty.get(one) === "emptied"),
   );
+  const [origins, without] = args.has("from-keys")
+    ? ["the source", "that the source lacks"]
+    : ["their files", "without a file"];
   const notes = [
-    ...namedNote("Skipped keys that differ from their files", blocked),
-    ...namedNote("Only --prune deletes the keys without a file", args.has("prune") ? [] : pruned),
+    ...namedNote(`Skipped keys that differ from ${origins}`, blocked),
+    ...namedNote(`Only --prune deletes the keys ${without}`, args.has("prune") ? [] : pruned),
     ...namedNote("A byte order mark is part of the value of", writes.filter(hasByteOrderMark)),
   ];
   return {
     plan: {
       steps: args.has("prune") ? inRepeatableOrder(writes, pruned) : writes,
-      skipped: [...leftOut, ...kept, ...(args.has("prune") ? spared : [])],
+      skipped: [...ofSource.values(), ...leftOut, ...kept, ...(args.has("prune") ? spared : [])],
       unchanged,
     },
     unwritable: [...blocked, ...(args.has("prune") ? emptied : [])],
@@ -174,12 +202,6 @@ async function checkPlan(args: ParsedArgs, writer: PlannedChange): Promise<boole
     throw new CommandFailed(`${LARGE}. Nothing was changed. Split the change, or leave out --atomic`);
   say.warn(`${LARGE}, so readers may see a part of it`);
   return false;
-}
-
-/** The last byte of a binary file is no newline. */
-function withoutFinalNewline(content: Buffer): Buffer {
-  if (content.at(-1) !== 0x0a || content.includes(0) || !isUtf8(content)) return content;
-  return content.subarray(0, content.at(-2) === 0x0d ? -2 : -1);
 }
 
 /** Some editors add one, and few readers of a value expect it. */
