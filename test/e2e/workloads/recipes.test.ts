@@ -159,6 +159,13 @@ test.if(requires("jq", "curl"))(
     expect(await runJob("pull_request", "refs/pull/1/merge")).toEqual({ out: plan, keys: ["app/old"], writable: [] });
     expect(await runJob("push", "refs/heads/main")).toMatchObject({ keys: ["app/port"], writable: ["app/a"] });
     expect(await reader.authorOf("app/port")).toBe(job.sub);
+    await reader.sh("printf '<<<<<<< HEAD\\n' > config/db.yaml");
+    for (const [event, ref] of [
+      ["pull_request", "refs/pull/2/merge"],
+      ["push", "refs/heads/main"],
+    ])
+      expect(await runJob(event, ref).catch(String)).toContain("app/db.yaml is not valid YAML");
+    expect((await reader.admin("GET /kv/?keys")).body.keys).not.toContain("app/db.yaml");
   },
 );
 
