@@ -35,7 +35,7 @@ interface ReadOptions {
   readonly isExcluded?: PathTest;
   /** The parameter `consistent` of the list. */
   readonly consistent?: "true" | "false";
-  /** False: the keys are compared with other keys, so any name is fit. */
+  /** Whether a key whose name no file can have is skipped, which is the default. */
   readonly areFiles?: boolean;
 }
 

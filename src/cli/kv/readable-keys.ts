@@ -28,7 +28,7 @@ export async function readableNames(client: Client, prefix: string): Promise<Rea
   }
 }
 
-/** In the form of a list's entry. Undefined: the key does not exist. @throws CommandFailed */
+/** Reads a key as a list would show it. Returns undefined if it does not exist. @throws CommandFailed */
 export async function readableKey(
   client: Client,
   key: string,

@@ -19,9 +19,9 @@ import { timeFlag, type TimeFlag } from "./time-flag.ts";
 type Value = Pick<Entry, "value" | "value_base64"> & { readonly flags?: string };
 
 export interface SourceContent {
-  /** By relative path. */
+  /** The values to sync, by relative path. */
   readonly values: ReadonlyMap<string, Value>;
-  /** By relative path, the source's keys that are left alone. The target's keys with these paths stay too. */
+  /** The source's keys that are left alone, by relative path. The target's keys with these paths stay too. */
   readonly skipped: ReadonlyMap<string, Skipped>;
   readonly empty: Directory["empty"];
   /** Of a prefix: the point in time that was read. */
