@@ -44,7 +44,8 @@ export class Context {
   /** Precedes work that retries without end, so that a wrong address is an error and not a hang. @throws KonsulError */
   async connect(signal: AbortSignal | undefined): Promise<void> {
     if (this.transport.hasReached) return;
-    const reply = await this.transport.request({ path: "/health/live", signal });
+    // A login needs a leader, for which that work waits.
+    const reply = await this.transport.request({ path: "/health/live", signal, ...(this.#login && { own: {} }) });
     if (bodyOf<{ readonly status?: unknown }>(reply).status !== "live") throw notAnAgent(reply);
   }
 
