@@ -32,6 +32,11 @@ function isForOtherDatacenter({ context, request }: RejectedRequest): boolean {
   return context !== undefined && otherDatacenterOf(context, new URL(request.url)) !== undefined;
 }
 
+/** Only a server can tell: a client agent has just the valid tokens of its own clients. */
+function lacksTokens({ context }: RejectedRequest): boolean {
+  return context !== undefined && "peerAddress" in context && context.replica.fsm.acl.tokenCount === 0;
+}
+
 /** Codes without a mapping keep the native API's message. */
 function toConsulError(error: ApiError, refused: RejectedRequest): ConsulError {
   const { code, message, status, headers } = error;
@@ -51,8 +56,7 @@ const CONSUL_ERRORS: Partial<Record<ErrorCode, (error: ApiError, refused: Reject
   // Consul's clients do not follow redirects.
   not_leader: () => serverError("No cluster leader"),
   outcome_unknown: ({ message }) => serverError(`leadership lost while committing log: ${message}`),
-  unauthenticated: (_, { context }) =>
-    new ConsulError(403, context?.replica.fsm.acl.tokenCount === 0 ? NO_TOKENS : "ACL not found"),
+  unauthenticated: (_, refused) => new ConsulError(403, lacksTokens(refused) ? NO_TOKENS : "ACL not found"),
   // Without a context, the ACLs have denied nothing: a guard's message says which host or origin is not accepted.
   permission_denied: ({ message }, { context }) =>
     new ConsulError(403, context === undefined ? `Permission denied: ${message}` : "Permission denied"),
