@@ -110,6 +110,11 @@ export class ConsulClient {
     return response?.status === 200 && isObject(body) ? body : undefined;
   }
 
+  /** The token in use, which changes when a rejected one has a successor. */
+  async secret(): Promise<string | undefined> {
+    return this.#target.token?.secret(undefined);
+  }
+
   async demandsCertificate(): Promise<boolean> {
     return demandsCertificate(`${this.#origin}/v1/status/peers`, this.#tls.options);
   }

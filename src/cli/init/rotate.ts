@@ -47,6 +47,7 @@ export async function rotate(args: ParsedArgs): Promise<number> {
   say.info(
     `2. client.yaml on every application host${next === old ? "" : ", and the CA of admin.env in every HTTPS client"}`,
   );
+  if (next !== old) say.info("   Restart the running commands that have the old CA in a variable, as from admin.env");
   say.info("3. server.yaml on every server, once konsul cluster status lists no agent with old credentials");
   if (next !== old)
     say.info(
