@@ -13,6 +13,7 @@ export const RELEASES = [
   { version: "1.1.0", commit: "2777507c" },
   { version: "2.0.0", commit: "1a9b56b1" },
   { version: "2.1.0", commit: "c26c402a" },
+  { version: "2.2.0", commit: "37cbda19" },
 ] as const;
 
 /** A shallow clone has no history. */

@@ -92,6 +92,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "1.0.0": [],
   "2.0.0": [],
   "2.1.0": [],
+  "2.2.0": [],
 };
 
 /** The differences without a listed correction. */

@@ -1,20 +1,20 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { cleanUp } from "../e2e/agent-process.ts";
 import { until } from "../until.ts";
-import { untilConnected } from "./asked-agents.ts";
+import { ASKED_CLUSTER, untilConnected } from "./asked-agents.ts";
 import { uncorrected } from "./corrections.ts";
 import { openOldClientAgent, openOldFolder } from "./old-folders.ts";
-import { recorded, RELEASES } from "./releases.ts";
+import { recorded, RELEASES, type OldFolder } from "./releases.ts";
 import { storedAt, storedAtClientAgent, storedDifferences, withoutExpired } from "./stored.ts";
 
-/** Declares a test for each recorded data folder with a wanted name. */
-export function describeFolders(isWanted: (name: string) => boolean) {
+/** Declares a test for each recorded data folder whose addresses belong to this test file. */
+export function describeFolders(file: string) {
   describe.each(RELEASES)("the data of $version", (release) => {
     const [stored, tokens] = ["stored.json", "tokens.json"].map((name) => recorded(release, name));
 
     afterEach(cleanUp);
 
-    test.each(release.folders.filter(({ name }) => isWanted(name)))("are whole in $name", async (folder) => {
+    test.each(release.folders.filter((folder) => fileOf(folder) === file))("are whole in $name", async (folder) => {
       const token = tokens[folder.name];
       // It starts first, as a server would tell it of its services.
       const client = folder.hasClientAgent ? await openOldClientAgent(release, folder) : undefined;
@@ -36,6 +36,10 @@ export function describeFolders(isWanted: (name: string) => boolean) {
       }
     });
   });
+}
+
+function fileOf({ name, addressesOf }: OldFolder) {
+  return addressesOf ?? (name === ASKED_CLUSTER ? "released" : "folders");
 }
 
 /** The conversion of a catalog of cluster version 1 counts as a change of its rows in Consul's API. */

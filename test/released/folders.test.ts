@@ -1,5 +1,4 @@
 import { afterAll, beforeAll } from "bun:test";
-import { ASKED_CLUSTER } from "./asked-agents.ts";
 import { describeFolders } from "./folder-tests.ts";
 import { holdAddresses } from "./old-folders.ts";
 
@@ -11,5 +10,4 @@ beforeAll(async () => {
 
 afterAll(() => addresses.stop());
 
-// The addresses of that cluster belong to `released.test.ts`.
-describeFolders((name) => name !== ASKED_CLUSTER);
+describeFolders("folders");

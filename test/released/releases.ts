@@ -12,6 +12,8 @@ export interface OldFolder {
   readonly hasClientAgent?: true;
   /** How its node names begin, if not with `name`. */
   readonly node?: string;
+  /** The test file that has its addresses for another recording, and so must open it. */
+  readonly addressesOf?: "secure";
 }
 
 export interface Release {
@@ -24,7 +26,7 @@ export interface Release {
   /** From 0.3.0 on, servers have a history, etcd's API and client agents. The history expires a year after this day. */
   readonly recordedOn?: string;
   readonly folders: readonly OldFolder[];
-  /** From 0.5.0 on, except for 0.10.0, 2.0.0 and 2.1.0, there is a cluster from `konsul init`, whose addresses end in the numbers after this one. */
+  /** From 0.5.0 to 1.0.0, except for 0.10.0, there is a cluster from `konsul init`, whose addresses end in the numbers after this one. */
   readonly secureHost?: number;
 }
 
@@ -242,6 +244,18 @@ export const RELEASES: readonly Release[] = [
       { name: "one-raised", hasAcl: true },
       { name: "three-clean", host: 84 },
       { name: "with-machine", hasAcl: true, host: 94, hasClientAgent: true },
+    ],
+  },
+  {
+    version: "2.2.0",
+    commit: "37cbda19",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2027-01-10",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-raised", hasAcl: true },
+      { name: "three-clean", host: 104, addressesOf: "secure" },
     ],
   },
 ];

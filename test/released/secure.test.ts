@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test
 import { cleanUp } from "../e2e/agent-process.ts";
 import { until } from "../until.ts";
 import { uncorrected } from "./corrections.ts";
+import { describeFolders } from "./folder-tests.ts";
 import { holdAddresses } from "./old-folders.ts";
 import { isAtLeast, recorded, RELEASES } from "./releases.ts";
 import { SERVERS, unpackSecureCluster } from "./secure-cluster.ts";
@@ -20,6 +21,8 @@ beforeAll(async () => {
 afterAll(() => addresses.stop());
 
 afterEach(cleanUp);
+
+describeFolders("secure");
 
 const SECURE = RELEASES.filter(({ secureHost }) => secureHost !== undefined);
 

@@ -11,8 +11,8 @@ export async function startAgent(flags: readonly string[], environment = {}, mor
   return startAsIs(flags, { ...CLOCK, ...environment }, more);
 }
 
-export function launchAgent(flags: readonly string[]) {
-  return launchAsIs(flags, ["env", ...Object.entries(CLOCK).map(([name, value]) => `${name}=${value}`)]);
+export function launchAgent(flags: readonly string[], envOptions: readonly string[] = []) {
+  return launchAsIs(flags, ["env", ...envOptions, ...Object.entries(CLOCK).map(([name, value]) => `${name}=${value}`)]);
 }
 
 export async function konsul(words: readonly string[], more: Parameters<typeof konsulAsIs>[1] = {}) {
