@@ -90,3 +90,19 @@ async function expectLossNamed(agent) {
     expect(`${words}: ${out}${problems}`).toContain("its disk was full");
   }
 }
+
+test.if(requires("permission to mount"))("a lower history.keep frees more space than the disk has left", async () => {
+  const disk = smallDisk("120m");
+  const [flags, file] = [["--data-dir", join(disk, "data")], join(disk, "data", "history.db")];
+  const environment = { KONSUL_LIMITS_DISK_RESERVE_BYTES: "0" };
+  const agent = await startAgent(flags, environment);
+  for (let at = 0; at < 400; at += 1) expect(await put(agent, `blob/${at % 2}`)).toBe(200);
+  await agent.end("SIGTERM");
+  expect(statSync(file).size).toBeGreaterThan(24 * MIB);
+  // All of it expires at once.
+  await Bun.sleep(10_000);
+  Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', join(disk, "ballast")], { stderr: "ignore" });
+  truncateSync(join(disk, "ballast"), statSync(join(disk, "ballast")).size - 16 * MIB);
+  await startAgent([...flags, "--history-keep=10s"], environment);
+  await until("the history has shrunk", () => statSync(file).size, { is: (size) => size < 2 * MIB });
+});
