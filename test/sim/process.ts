@@ -55,8 +55,8 @@ export class Process implements Running {
   readonly machine: SimulatedMachine;
   /** The application above the node, in runs that include it. */
   full: FullNode | undefined;
-  /** Changes of keys that this node applied after it had acknowledged a later write. */
-  overtakenCount = 0;
+  /** When this node last applied an entry while it lacked a write that it had acknowledged. */
+  caughtUpAt = -Infinity;
   readonly transport: SimulatedTransport;
   readonly durable: Machine["log"]["image"];
   /** Faults that watch the messages which arrive here. */
@@ -361,11 +361,9 @@ export class Process implements Running {
       ledger: options.hasMachines === true ? ledger : undefined,
       now: () => scheduler.now,
     });
-    const { lag } = this.full.replica;
     fsm.changes.onChange((change) => {
       if (change.kind !== "reset" && change.table === "kv") {
         this.#changes.set(fromUtf8(change.key), { index: change.index, at: this.#world.scheduler.now });
-        if (change.index < lag.shownIndex) this.overtakenCount += 1;
       }
       this.#world.ledger.onChange(change);
     });
@@ -435,6 +433,8 @@ export class Process implements Running {
     const { oracle } = this.#world;
     return {
       apply: (entry: Entry) => {
+        if (this.full !== undefined && this.full.fsm.stateIndex < this.full.replica.lag.shownIndex)
+          this.caughtUpAt = this.#world.scheduler.now;
         const result = machine.apply(entry);
         oracle.onApply(this, entry, {
           stateHash: machine.stateHash(),

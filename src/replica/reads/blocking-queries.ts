@@ -6,7 +6,7 @@ import { WatchSlots, type WatchHolder } from "../isolation/watch-slots.ts";
 export interface WaitOptions {
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal | undefined;
-  /** The application whose slot it takes. `has-slot`: it is part of a stream that holds one for its whole life. */
+  /** The application whose slot it takes. `has-slot`: it takes none, as its stream holds one or the wait is short. */
   readonly holder?: WatchHolder | "has-slot" | undefined;
   /** It waits for a change of the state, and may end without one. */
   readonly isForChange?: boolean;

@@ -153,3 +153,52 @@ test("a stale read waits for the index that the leader has shown, and fails if t
   });
   expect(timers).toEqual([10_000]);
 });
+
+/** A follower with one entry and no slot for a watcher. `apply` gives it the next entry. */
+function follower(lag = { state: "fresh", shownIndex: 0 }, watchersMax = 0) {
+  const fsm = createKonsulFsm();
+  fsm.apply(commandAt(1));
+  let waiters = [];
+  const node = {
+    waitApplied: (index, _deadline, done) => waiters.push({ index, done }),
+    readPoint: (_deadline, done) => done({ kind: "no-leader" }),
+    isDiskFull: () => false,
+  };
+  const clock = { now: () => 0, at: () => ({ cancel: () => undefined }), defer: setImmediate };
+  const limits = { requestTimeoutMs: 10_000, waitMsMax: 600_000, watchersMax };
+  const freshness = { condition: { kind: "running" }, hasCaughtUp: () => true };
+  const apply = async (data = commandAt(fsm.appliedIndex + 1).data) => {
+    fsm.apply({ ...commandAt(fsm.appliedIndex + 1), data });
+    const due = waiters.filter(({ index }) => index <= fsm.appliedIndex);
+    waiters = waiters.filter((one) => !due.includes(one));
+    for (const { done } of due) done(true);
+    await new Promise(setImmediate);
+  };
+  const reads = new Reads({ fsm, node, clock, limits }, freshness, lag);
+  const read = (options) => {
+    const pending = { outcome: "waiting" };
+    void Promise.resolve(reads.prepare({ isConsistent: false, ...options })).then((one) => (pending.outcome = one));
+    return pending;
+  };
+  return { apply, read };
+}
+
+test("a read that waits for an index needs no watcher's slot, and ends when an entry skips to that index", async () => {
+  const { apply, read } = follower();
+  const pending = read({ minIndex: 1000 });
+  await apply();
+  expect(pending.outcome).toBe("waiting");
+  await apply(encodeCommand({ kind: "settings-advance-index", to: 1000 }));
+  expect(pending.outcome).toBeUndefined();
+});
+
+test("a woken blocking query waits for a write that its node has acknowledged, and needs no leader for that", async () => {
+  const lag = { state: "fresh", shownIndex: 0 };
+  const { apply, read } = follower(lag, 1);
+  const pending = read({ blocking: { scope: { key: utf8("k") }, index: 1, waitMs: 60_000 } });
+  lag.shownIndex = 3;
+  await apply();
+  expect(pending.outcome).toBe("waiting");
+  await apply();
+  expect(pending.outcome).toBeUndefined();
+});

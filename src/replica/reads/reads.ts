@@ -185,7 +185,7 @@ export class Reads {
     if (unchanged !== undefined) return unchanged;
     // The client has seen a newer state on another node. An older one may be served only if the leader confirms that it
     // is the latest.
-    const isBehind = blocking !== undefined && !this.#hasApplied(blocking.index);
+    const isBehind = blocking !== undefined && this.#options.fsm.stateIndex < blocking.index;
     const unconfirmed = isConsistent || isBehind ? await this.#readPoint() : undefined;
     const failure = unconfirmed && (await this.#afterElection(unconfirmed, options));
     if (failure !== undefined) return failure;
@@ -243,15 +243,23 @@ export class Reads {
     const { minIndex = 1, signal } = options;
     const failure = await this.#blocking.wait({
       signal,
+      // The request timeout and the port's budget bound these waits.
+      holder: "has-slot",
       // A wait for nothing but the shown index ends as soon as this server cannot catch up.
       isForChange: fsm.stateIndex >= Math.max(1, minIndex),
       arm: (end) => {
         const deadline = clock.now() + limits.requestTimeoutMs;
-        const onEnd = (isApplied: boolean): void =>
-          end(isApplied ? undefined : (this.#cannotRead({ isConsistent: false }) ?? { kind: "timeout" }));
-        // A stop must not wait for this index, which may never come.
-        node.waitApplied(fsm.logIndexOf(this.#indexToServe(minIndex)), deadline, onEnd, false);
-        return () => undefined;
+        const index = this.#indexToServe(minIndex);
+        let isOver = false;
+        // Any entry may be a restore, which skips indexes. A stop must not wait for an entry that may never come.
+        const awaitNext = (): void => node.waitApplied(fsm.appliedIndex + 1, deadline, onNext, false);
+        const onNext = (isApplied: boolean): void => {
+          if (fsm.stateIndex >= index) end();
+          else if (!isApplied || clock.now() >= deadline) end(this.#cannotRead(STALE_READ) ?? { kind: "timeout" });
+          else if (!isOver) awaitNext();
+        };
+        awaitNext();
+        return () => void (isOver = true);
       },
     });
     return failure ?? this.#cannotRead(options);
@@ -263,13 +271,13 @@ export class Reads {
   ): Promise<ReadFailure | undefined> {
     const { signal, isConsistent, holder } = options;
     const { clock, limits, fsm } = this.#options;
-    if (!this.#hasApplied(index)) {
+    if (fsm.stateIndex < index) {
       // The client's index comes from a node that is ahead, so this one catches up. If the index is still ahead after
       // that, it comes from another cluster or from lost data: respond at once, since the lower index tells the client
       // to start again.
       const first = await this.#readPoint();
       const failure = first && (await this.#afterElection(first, options));
-      if (failure === undefined && !this.#hasApplied(index)) return undefined;
+      if (failure === undefined && fsm.stateIndex < index) return undefined;
       if (failure !== undefined && (isConsistent || failure.kind !== "no-leader")) return failure;
     }
     // Index 0 requests the current state. If the scope has changed after `index`, there is nothing to wait for either.

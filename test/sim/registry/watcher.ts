@@ -15,7 +15,7 @@ export class Watcher extends Tenant {
       const index = fsm.appliedIndex + (isAhead ? random.between(1, 4) : 0);
       const isPrefix = random.chance(0.5);
       // During an install the index is 0. The read waits for its end, and earlier changes do not count.
-      const { isInstalling, installCount, overtakenCount } = process;
+      const { isInstalling, installCount } = process;
       // A restarted node asks for a read point first. Changes that it applies meanwhile wake no watcher.
       const isCatchingUp = !replica.hasCaughtUp();
       // A node that still lags when the time is over asks for a read point, too.
@@ -25,9 +25,9 @@ export class Watcher extends Tenant {
       // An install during the wait wakes the watcher, which may then wait for a read point.
       const isRestoring = isInstalling || process.installCount !== installCount;
       if (failure !== undefined || index === 0 || isRestoring || isCatchingUp || process.isPaused) return;
-      // A node that has acknowledged a write beyond its state first waits for that write, or for a read point.
-      if (process.overtakenCount !== overtakenCount) return;
-      const changedAt = process.changedAt(this.#key, index);
+      const appliedAt = process.changedAt(this.#key, index);
+      // A node that has acknowledged a write beyond its state first applies that write.
+      const changedAt = appliedAt && Math.max(appliedAt, process.caughtUpAt);
       // With an index that is ahead of this node, the read asks for a read point first, too.
       if (changedAt !== undefined && !isAhead && changedAt < Math.min(this.now - 1, isOverAt)) {
         world.fail(
