@@ -1,6 +1,7 @@
 import { ChangeSignal, type MemberKey, type Term } from "../base/index.ts";
 import { RestoreMarker, type Command, type KonsulFsm, type ResultOf } from "../fsm/index.ts";
 import type { ChangeOutcome, Member, MembershipChange, NodeStatus, SnapshotOutcome } from "../node/index.ts";
+import type { Leadership } from "./keepers/leader-loop.ts";
 import { FreshnessTracker, type Freshness } from "./reads/freshness.ts";
 import { LagMonitor } from "./reads/lag-monitor.ts";
 import type { Neighbours } from "./isolation/neighbours.ts";
@@ -29,6 +30,8 @@ export class Replica {
   readonly changes = new ChangeSignal();
   /** Reports `stop`, for streams that wait without a read. */
   readonly stopped = new ChangeSignal();
+  /** For the keepers, whose deadlines run only while this node serves as the leader. */
+  readonly leadership: Leadership = { leadingTerm: () => this.leadingTerm(), isSettled: () => this.isSettledLeader() };
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
   /** Of the watches of etcd's API. */

@@ -76,7 +76,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     fsm: replica.fsm,
     clock: options.clock,
     changes: replica.changes,
-    leadingTerm: replica.leadingTerm.bind(replica),
+    ...replica.leadership,
     clusterVersion: replica.clusterVersion.bind(replica),
     confirm: async () => replica.prepareRead({ isConsistent: true }),
     write: replica.write.bind(replica),

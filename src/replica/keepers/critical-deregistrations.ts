@@ -19,17 +19,26 @@ interface Removal {
   readonly at: number;
 }
 
+/** A period in which this node was the leader but served nobody, so that no instance could recover. */
+interface Postponement {
+  /** It concerns the instances that were critical by this cluster time. */
+  readonly criticalBy: number;
+  readonly ms: number;
+}
+
 const AT_ONCE_MAX = 1000;
+const POSTPONEMENTS_MAX = 100;
 
 /**
  * Finds instances that have been critical for longer than their `deregister_after`. The state says since when an
  * instance is critical, so a new leader continues the same count.
  */
 export class CriticalDeregistrations {
-  readonly #fsm: Pick<KonsulFsm, "registry" | "services" | "settings">;
+  readonly #fsm: Pick<KonsulFsm, "registry" | "settings" | "appliedTime">;
   readonly #removals = new Map<string, Removal>();
+  #postponements: readonly Postponement[] = [];
 
-  constructor(fsm: Pick<KonsulFsm, "registry" | "services" | "settings">) {
+  constructor(fsm: Pick<KonsulFsm, "registry" | "settings" | "appliedTime">) {
     this.#fsm = fsm;
   }
 
@@ -39,6 +48,12 @@ export class CriticalDeregistrations {
 
   clear(): void {
     this.#removals.clear();
+  }
+
+  /** Gives the instances that are critical now this much more time. Call it before they are learned. */
+  postpone(ms: number): void {
+    const added = { criticalBy: this.#fsm.appliedTime, ms };
+    this.#postponements = [...this.#postponements, added].slice(-POSTPONEMENTS_MAX);
   }
 
   onChange({ instances, checks }: RegistryChange): void {
@@ -66,19 +81,25 @@ export class CriticalDeregistrations {
     if (service === "") return;
     const name = `${service}\0${instance}`;
     const placed = this.#fsm.registry.instance(service, instance);
-    const removal = placed === undefined ? undefined : removalOf(placed, Number(this.#fsm.settings(RESTORED_AT) ?? 0));
+    const removal = placed === undefined ? undefined : removalOf(placed, (since) => this.#countsFrom(since));
     if (removal === undefined) this.#removals.delete(name);
     else this.#removals.set(name, removal);
+  }
+
+  /** Time before the last restore does not count, since an instance in a backup could not recover. */
+  #countsFrom(criticalSince: number): number {
+    const since = Math.max(criticalSince, Number(this.#fsm.settings(RESTORED_AT) ?? 0));
+    return this.#postponements.reduce((time, { criticalBy, ms }) => (since <= criticalBy ? time + ms : time), since);
   }
 }
 
 /**
  * A client agent deregisters its own instances. An instance in maintenance stays, or the operator would not find it
- * again. Time before the last restore does not count, since an instance in a backup could not recover.
+ * again.
  */
-function removalOf(placed: PlacedInstance, restoredAt: number): Removal | undefined {
+function removalOf(placed: PlacedInstance, countsFrom: (criticalSince: number) => number): Removal | undefined {
   if (placed.node.kind === "machine" || placed.checks.some(isMaintenance)) return undefined;
-  const end = (since: number, afterMs: number): number => Math.max(since, restoredAt) + afterMs;
+  const end = (since: number, afterMs: number): number => countsFrom(since) + afterMs;
   const { criticalSince, deregisterAfterMs } = placed.instance;
   const own =
     criticalSince === undefined || deregisterAfterMs === 0 ? [] : [{ at: end(criticalSince, deregisterAfterMs) }];

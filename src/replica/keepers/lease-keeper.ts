@@ -1,7 +1,7 @@
 import { runSlowly, type ChangeSignal, type Clock, type Steps, type Term } from "../../base/index.ts";
 import type { Command } from "../../fsm/index.ts";
 import { AwakeClock } from "./awake-clock.ts";
-import { LeaderLoop } from "./leader-loop.ts";
+import { LeaderLoop, type Leadership } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
 import type { ReadFailure, WriteOutcome } from "../outcome.ts";
 
@@ -19,7 +19,7 @@ export interface TimedRows {
   onChange(listener: (id: string, row: Timed | undefined) => void): unknown;
 }
 
-export interface LeaseKeeperOptions {
+export interface LeaseKeeperOptions extends Leadership {
   readonly rows: TimedRows;
   /** The command that expires these. */
   readonly toEnd: (ids: readonly string[]) => Command;
@@ -30,8 +30,6 @@ export interface LeaseKeeperOptions {
   readonly clock: Clock;
   /** See `Replica.changes`. */
   readonly changes: ChangeSignal;
-  /** The term in which this node leads; undefined: it does not lead. */
-  readonly leadingTerm: () => Term | undefined;
   /** Asks a quorum. Undefined: this node still led after the call began. */
   readonly confirm: () => Promise<ReadFailure | undefined>;
   readonly write: (command: Command) => Promise<WriteOutcome>;
@@ -64,7 +62,7 @@ const COMMANDS_MAX = 100;
  * Expires sessions or leases that are not renewed in time, while this node is the leader.
  *
  * A new leader loads the rows in steps, because it would lose its leadership in a long pause. A row that a client asks
- * for is loaded at once. Each TTL counts from the start of the term or from the restore, whenever its row is loaded.
+ * for is loaded at once. Each TTL counts from when the leader has settled, or from the restore, whenever its row is loaded.
  */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;

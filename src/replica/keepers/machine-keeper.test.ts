@@ -9,7 +9,7 @@ const TERMS: FailureDetection = { ttlMs: 13_000, holdShare: 0.33, holdMs: 600_00
 
 function world(count: number, terms: Partial<FailureDetection> = {}) {
   const fsm = createKonsulFsm();
-  let [now, term, index] = [0, 1 as number | undefined, 0];
+  let [now, index] = [0, 0];
   const due: { at: number; task: () => void }[] = [];
   const clock = {
     now: () => now,
@@ -35,11 +35,14 @@ function world(count: number, terms: Partial<FailureDetection> = {}) {
   const names = Array.from({ length: count }, (_, at) => `m${at}`);
   for (const name of names)
     apply({ kind: "registry-machine", name, id: name, address: "a", taggedAddresses: [], meta: [] });
+  /** Machines get no extra time after the server's start, unless a test lets it catch up. */
+  const start = { hasCaughtUp: false, term: 1 };
   const create = () =>
     new MachineKeeper({
       fsm,
       clock,
-      leadingTerm: () => term,
+      leadingTerm: () => start.term,
+      hasCaughtUp: () => start.hasCaughtUp,
       write,
       terms: () => ({ ...TERMS, ...terms }),
       note: () => undefined,
@@ -81,7 +84,7 @@ function world(count: number, terms: Partial<FailureDetection> = {}) {
   };
   const critical = () => names.filter((name) => fsm.registry.checkOn(name, SERF_HEALTH)?.status === "critical");
   const elect = () => {
-    term = (term ?? 0) + 1;
+    start.term += 1;
     keeper.leading.stop();
     keeper = create();
   };
@@ -91,6 +94,7 @@ function world(count: number, terms: Partial<FailureDetection> = {}) {
     servers,
     quiet,
     disk,
+    start,
     pass,
     speak,
     connect,
@@ -117,6 +121,22 @@ describe("the leader", () => {
     speak("s1", ["m1"]);
     await pass(30_000);
     expect(critical()).toEqual(["m1"]);
+  });
+
+  test("gives machines 30 s to return after its own start, and 13 s after a later election", async () => {
+    const { start, pass, connect, servers, critical, keeper } = world(3);
+    start.hasCaughtUp = true;
+    await pass(29_000);
+    connect("s1", ["m0", "m1"]);
+    expect(critical()).toEqual([]);
+    await pass(2000);
+    expect(critical()).toEqual(["m2"]);
+    servers.get("s1")?.delete("m1");
+    start.term += 1;
+    await pass(12_000);
+    expect([keeper().leading.term, critical()]).toEqual([2, ["m2"]]);
+    await pass(2000);
+    expect(critical()).toEqual(["m1", "m2"]);
   });
 
   test("marks a machine critical 13 s after its last heartbeat, and passing as soon as it reconnects", async () => {

@@ -1,4 +1,4 @@
-import type { Clock, MemberKey, Term } from "../../base/index.ts";
+import type { Clock, MemberKey } from "../../base/index.ts";
 import {
   asciiLower,
   changedNodes,
@@ -14,7 +14,7 @@ import {
 import { AwakeClock } from "./awake-clock.ts";
 import { ClusterTime } from "./cluster-time.ts";
 import { drainLargeNode } from "./drain-node.ts";
-import { LeaderLoop } from "./leader-loop.ts";
+import { LeaderLoop, type Leadership } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
 import type { MachineReportResponse, MachineReport, MachineTrouble } from "./machine-report.ts";
 import { mergeServiceProblems, type SharedServiceProblem } from "./service-problems.ts";
@@ -34,11 +34,11 @@ export interface FailureDetection {
   readonly forgetAfterMs: number;
 }
 
-export interface MachineKeeperOptions {
+export interface MachineKeeperOptions extends Leadership {
   readonly fsm: KonsulFsm;
   readonly clock: Clock;
-  /** Undefined: this node is not the leader. */
-  readonly leadingTerm: () => Term | undefined;
+  /** See `Replica.hasCaughtUp`. Until then, this server admits no client agent. */
+  readonly hasCaughtUp: () => boolean;
   readonly write: (command: Command) => Promise<WriteOutcome>;
   readonly terms: () => FailureDetection;
   readonly note: (message: string, fields: Readonly<Record<string, number>>) => void;
@@ -71,6 +71,8 @@ interface ServerReport extends Pick<MachineReport, "isAvoided"> {
 const POLL_MS = 200;
 /** Servers report every second. The machines of one that has not reported for longer count as disconnected. */
 const REPORT_MS_MAX = 3_000;
+/** The time that agents get to find a server after its start. They back off in an outage, and try silent addresses too. */
+const RETURN_MS = 30_000;
 const REAP_POLL_MS = 5_000;
 /** The number of nodes that one poll reconciles. After an election or a restore, all are due. */
 const RECONCILED_MAX = 500;
@@ -105,6 +107,8 @@ export class MachineKeeper {
   /** The last sign of life of each machine that a server has lost lately. Several servers may report the same one. */
   readonly #heardAt = new Map<string, number>();
   #beganAt = 0;
+  /** When the agents have had their time to return after this server's start. */
+  #returnedAt: number | undefined;
   #heldSince: number | undefined;
   #reapedAt = 0;
 
@@ -121,7 +125,7 @@ export class MachineKeeper {
     });
     this.leading = new LeaderLoop(
       { ...options, everyMs: POLL_MS },
-      { begin: () => this.#begin(), poll: async () => this.#poll(), always: () => this.#awake.tick() },
+      { begin: () => this.#begin(), poll: async () => this.#poll(), always: () => this.#tick() },
     );
   }
 
@@ -243,6 +247,11 @@ export class MachineKeeper {
     return count > share * SHARE_MAX + SPARE_MIN ? (fewest?.server ?? "") : "";
   }
 
+  #tick(): void {
+    this.#awake.tick();
+    if (this.#options.hasCaughtUp()) this.#returnedAt ??= this.#awake.now() + RETURN_MS;
+  }
+
   #begin(): void {
     this.#servers.clear();
     this.#orphans.clear();
@@ -308,7 +317,7 @@ export class MachineKeeper {
   /** Makes connected machines passing, and starts the TTL of the others unless they are critical. */
   async #reconcile(): Promise<void> {
     const { registry } = this.#options.fsm;
-    const { ttlMs } = this.#options.terms();
+    const ttlMs = Math.max(this.#options.terms().ttlMs, (this.#returnedAt ?? 0) - this.#awake.now());
     const back: string[] = [];
     for (const name of this.#unreconciled.values().take(RECONCILED_MAX)) {
       this.#unreconciled.delete(name);

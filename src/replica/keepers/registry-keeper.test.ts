@@ -21,6 +21,7 @@ class World {
   readonly registry: RegistryKeeper;
   now = 1000;
   isLeading = true;
+  isSettled = true;
   term = 1;
   entries = 0;
   /** Duration of a write. Writes that begin together end together. */
@@ -38,6 +39,7 @@ class World {
       fsm: this.fsm,
       clock,
       leadingTerm: () => (this.isLeading ? this.term : undefined),
+      isSettled: () => this.isSettled,
       confirm: async () => Promise.resolve(undefined),
       write: async (command) => {
         const end = this.now + this.writeMs;
@@ -176,6 +178,22 @@ describe("an instance with a TTL", () => {
     expect(world.status).toBe("passing");
     await world.pass(4500);
     expect(world.status).toBe("critical");
+  });
+
+  test("is deregistered later by the time in which the leader served nobody, and no election restarts the count", async () => {
+    const world = new World();
+    world.register(5000, 10_000);
+    await world.pass(9000);
+    world.term += 1;
+    world.isSettled = false;
+    await world.pass(60_000);
+    world.isSettled = true;
+    await world.pass(2000);
+    world.term += 1;
+    await world.pass(4000);
+    expect(world.status).toBe("critical");
+    await world.pass(800);
+    expect(world.status).toBeUndefined();
   });
 
   test("is deregistered when heartbeats are missing for longer than allowed", async () => {

@@ -12,20 +12,18 @@ import { AwakeClock } from "./awake-clock.ts";
 import { CheckBatches } from "./check-batches.ts";
 import { ClusterTime } from "./cluster-time.ts";
 import { CriticalDeregistrations } from "./critical-deregistrations.ts";
-import { LeaderLoop } from "./leader-loop.ts";
+import { LeaderLoop, type Leadership } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
 import { dueMigrations, migrateState } from "./migrate-state.ts";
 import type { ReadFailure, WriteOutcome } from "../outcome.ts";
 import { checkUpdateCommand, isStatusSet, statusCommand } from "./registry-writes.ts";
 import type { WriteOptions } from "../writes/own-write.ts";
 
-export interface RegistryOptions {
+export interface RegistryOptions extends Leadership {
   readonly fsm: KonsulFsm;
   readonly clock: Clock;
   /** See `Replica.changes`. */
   readonly changes: ChangeSignal;
-  /** Undefined: this node is not the leader. */
-  readonly leadingTerm: () => Term | undefined;
   /**
    * A read barrier. Undefined: this node was still the leader after the call began, or has applied all earlier writes.
    */
@@ -82,7 +80,7 @@ export class RegistryKeeper {
 
   constructor(options: RegistryOptions) {
     this.#options = options;
-    const { fsm, clock, changes, leadingTerm } = options;
+    const { fsm, clock } = options;
     this.#awake = new AwakeClock(clock);
     this.#time = new ClusterTime(fsm, this.#awake);
     this.#leases = new Leases(this.#awake);
@@ -90,10 +88,11 @@ export class RegistryKeeper {
     this.#batches = new CheckBatches(fsm.registry, LEARNED_MAX);
     fsm.registry.onChange((change) => this.#onChange(change));
     this.leading = new LeaderLoop(
-      { clock, changes, leadingTerm, everyMs: POLL_MS },
+      { ...options, everyMs: POLL_MS },
       {
-        begin: () => {
+        begin: (unsettledMs) => {
           this.#leases.begin();
+          this.#removals.postpone(unsettledMs);
           this.#reload();
         },
         end: () => this.#batches.end(),

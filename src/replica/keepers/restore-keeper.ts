@@ -1,11 +1,10 @@
-import type { Clock, Term } from "../../base/index.ts";
+import type { Clock } from "../../base/index.ts";
 import type { Command, KonsulFsm, RestoreProgress } from "../../fsm/index.ts";
-import { LeaderLoop } from "./leader-loop.ts";
+import { LeaderLoop, type Leadership } from "./leader-loop.ts";
 
-export interface RestoreKeeperOptions {
+export interface RestoreKeeperOptions extends Leadership {
   readonly fsm: Pick<KonsulFsm, "restoreProgress">;
   readonly clock: Clock;
-  readonly leadingTerm: () => Term | undefined;
   readonly write: (command: Command) => Promise<unknown>;
 }
 
@@ -27,9 +26,9 @@ export class RestoreKeeper {
     const begin = (): void => {
       this.#last = undefined;
     };
-    const { clock, leadingTerm } = options;
+    const { clock, leadingTerm, isSettled } = options;
     this.leading = new LeaderLoop(
-      { clock, leadingTerm, everyMs: EVERY_MS },
+      { clock, leadingTerm, isSettled, everyMs: EVERY_MS },
       { begin, poll: async () => this.#sweep() },
     );
   }

@@ -7,7 +7,6 @@ import {
   type ChangeSignal,
   type Clock,
   type MemberKey,
-  type Term,
 } from "../../base/index.ts";
 import {
   healthCheck,
@@ -25,19 +24,17 @@ import {
   type NodeRow,
 } from "../../fsm/index.ts";
 import type { Member, NodeStatus } from "../../node/index.ts";
-import { LeaderLoop } from "./leader-loop.ts";
+import { LeaderLoop, type Leadership } from "./leader-loop.ts";
 import { agentNodeFields, hasFields } from "./node-fields.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { WriteOptions } from "../writes/own-write.ts";
 import { ServerHosts } from "./server-hosts.ts";
 
-export interface ServerNodesOptions {
+export interface ServerNodesOptions extends Leadership {
   readonly fsm: Pick<KonsulFsm, "registry" | "services" | "onRestored">;
   readonly clock: Clock;
   /** See `Replica.changes`. */
   readonly changes: ChangeSignal;
-  /** Undefined: this node is not the leader. */
-  readonly leadingTerm: () => Term | undefined;
   readonly status: () => NodeStatus;
   readonly write: (command: Command, terms: WriteOptions) => Promise<WriteOutcome>;
   /** The setting `node_meta`, which Consul's API shows. A reload does not change it. */
@@ -96,7 +93,7 @@ export class ServerNodes {
 
   constructor(options: ServerNodesOptions) {
     this.#options = options;
-    const { clock, changes, leadingTerm, fsm } = options;
+    const { clock, changes, fsm } = options;
     this.#hosts = new ServerHosts(fsm);
     // A backup has no servers. Lock holders lose their sessions in a restore, and create new ones at once.
     fsm.onRestored(() => clock.defer(() => void this.#register()));
@@ -111,7 +108,7 @@ export class ServerNodes {
       this.#leadingSince = clock.now();
       this.#hosts.reset();
     };
-    this.#leading = new LeaderLoop({ clock, changes, leadingTerm, everyMs: POLL_MS }, { begin, poll: judge });
+    this.#leading = new LeaderLoop({ ...options, everyMs: POLL_MS }, { begin, poll: judge });
   }
 
   /** The name of this server's node. */

@@ -1,14 +1,13 @@
-import { SteadyTime, type Clock, type Term } from "../../base/index.ts";
+import { SteadyTime, type Clock } from "../../base/index.ts";
 import type { Command, KonsulFsm } from "../../fsm/index.ts";
-import { LeaderLoop } from "./leader-loop.ts";
+import { LeaderLoop, type Leadership } from "./leader-loop.ts";
 import { revokeLoginsOf, sweepTokens } from "./sweep-tokens.ts";
 
-export interface TokenKeeperOptions {
+export interface TokenKeeperOptions extends Leadership {
   readonly fsm: Pick<KonsulFsm, "acl" | "registry" | "stateIndex">;
   readonly clock: Clock;
   /** Whether a majority of the servers agrees with `clock`. */
   readonly isTimeAgreed: () => boolean;
-  readonly leadingTerm: () => Term | undefined;
   /** How long the tokens of a node's logins outlive its leave. */
   readonly forgetAfterMs: () => number;
   readonly write: (command: Command) => Promise<unknown>;
@@ -34,8 +33,8 @@ export class TokenKeeper {
   constructor(options: TokenKeeperOptions) {
     this.#options = options;
     const work = { begin: () => this.#missingSince.clear(), poll: async () => this.#poll() };
-    const { clock, leadingTerm } = options;
-    this.leading = new LeaderLoop({ clock, leadingTerm, everyMs: EVERY_MS }, work);
+    const { clock, leadingTerm, isSettled } = options;
+    this.leading = new LeaderLoop({ clock, leadingTerm, isSettled, everyMs: EVERY_MS }, work);
   }
 
   async #poll(): Promise<void> {

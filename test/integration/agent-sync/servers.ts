@@ -161,7 +161,15 @@ class Server {
     });
     const write = async (command) => this.#write(command);
     const leadingTerm = () => (cluster.leader === this && this.hasLeader ? cluster.term : undefined);
-    this.keeper = new MachineKeeper({ fsm, clock, leadingTerm, write, terms: () => TERMS, note: ignore });
+    this.keeper = new MachineKeeper({
+      fsm,
+      clock,
+      leadingTerm,
+      hasCaughtUp: () => false,
+      write,
+      terms: () => TERMS,
+      note: ignore,
+    });
     const { clusterId, epoch } = IDENTITY;
     const pointAt = (index) =>
       index >= cluster.firstIndex && index <= fsm.appliedIndex ? cluster.log[index - 1] : undefined;

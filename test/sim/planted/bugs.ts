@@ -234,6 +234,12 @@ export const BUGS: readonly Bug[] = [
     caughtBy: { scenario: "a machine outlives the leader that knew of it" },
   },
   {
+    name: "deadlines-during-replay",
+    breaks: "no TTL runs while the leader still replays its log",
+    change: (line) => line.replace("isSettled?.() === false", "false"),
+    caughtBy: { scenario: "no TTL runs while the leader replays its log" },
+  },
+  {
     name: "instances-without-time",
     breaks: "an instance expires only when its TTL has passed without a heartbeat",
     change: (line) => line.replace("ttlMs", "ttlMs / 10"),

@@ -38,7 +38,7 @@ export function createFullNode(
     fsm,
     clock,
     changes: replica.changes,
-    leadingTerm: () => replica.leadingTerm(),
+    ...replica.leadership,
     confirm: async () => replica.prepareRead({ isConsistent: true }),
     write: replica.write.bind(replica),
     clusterVersion: () => replica.clusterVersion(),

@@ -49,7 +49,8 @@ export function holdMachines({ replica, clock, callMember, ledger, now }: Holder
   const keeper = new MachineKeeper({
     fsm,
     clock,
-    leadingTerm: () => replica.leadingTerm(),
+    ...replica.leadership,
+    hasCaughtUp: () => replica.hasCaughtUp(),
     write: async (command) => {
       ledger.machinesJudged(command);
       return replica.write(command);

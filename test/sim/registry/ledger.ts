@@ -55,6 +55,8 @@ export class Ledger {
   readonly #jumps: number[] = [];
   #appliedIndex = 0;
   #appliedTerm = 0;
+  /** When the first node applied an entry of that term. Its leader has served nobody before. */
+  #servedSince = 0;
   #renewals = 0;
 
   constructor(options: LedgerOptions) {
@@ -167,6 +169,7 @@ export class Ledger {
   onApplied(entry: Entry, result: unknown, fsm: KonsulFsm): void {
     if (entry.index <= this.#appliedIndex) return;
     this.#appliedIndex = entry.index;
+    if (entry.term !== this.#appliedTerm) this.#servedSince = this.#options.now();
     this.#appliedTerm = entry.term;
     if (entry.kind !== "command") return;
     const command = decodeCommand(entry.data);
@@ -214,7 +217,7 @@ export class Ledger {
       this.#options.marks.hit("instance expired");
       // An earlier registration whose outcome was unknown may have taken effect last, with another TTL.
       const ttlMs = Math.min(lease.ttlMs, check.definition.ttlMs);
-      this.#checkNotEarly("instance", instance, { ...lease, ttlMs, endedAt: this.#options.now() });
+      this.#checkNotEarly("instance", instance, { ...this.#endedNow(lease), ttlMs });
     }
   }
 
@@ -223,7 +226,7 @@ export class Ledger {
       const lease = this.#judged.get(node);
       if (lease === undefined) continue;
       this.#options.marks.hit("machine taken for dead");
-      this.#checkNotEarly("machine", node, { ...lease, endedAt: this.#options.now() });
+      this.#checkNotEarly("machine", node, this.#endedNow(lease));
     }
   }
 
@@ -238,7 +241,12 @@ export class Ledger {
     const lease = this.#sessions.get(id) ?? { ttlMs: 0, renewedAt: -Infinity, isGivenUp: false, endedAt: undefined };
     lease.endedAt = this.#options.now();
     this.#sessions.set(id, lease);
-    this.#checkNotEarly("session", id, lease);
+    this.#checkNotEarly("session", id, this.#endedNow(lease));
+  }
+
+  /** A leader gives everything its full TTL from when it can serve a renewal. */
+  #endedNow(lease: Lease): Lease {
+    return { ...lease, renewedAt: Math.max(lease.renewedAt, this.#servedSince), endedAt: this.#options.now() };
   }
 
   #checkNotEarly(what: string, id: string, lease: Lease): void {

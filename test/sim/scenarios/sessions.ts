@@ -1,18 +1,27 @@
 import { drainMicrotasks } from "bun:jsc";
 import { expect } from "bun:test";
+import { utf8 } from "../../../src/base/index.ts";
 import { SERF_HEALTH } from "../../../src/fsm/index.ts";
 import type { FullNode } from "../registry/full-node.ts";
 import { MACHINE_TTL_MS } from "../registry/ledger.ts";
 import { connectMachine } from "../registry/machine.ts";
-import { calmOptions, type SceneSetup } from "./calm-options.ts";
+import { CALM_DISK, calmOptions, type SceneSetup } from "./calm-options.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Pending, Scene } from "./scene.ts";
 
 const TTL_MS = 4000;
 const FULL = { machine: "full" } as const;
-const { workload } = calmOptions({ hosts: 3, voters: 3 });
+const { workload, raftLimits } = calmOptions({ hosts: 3, voters: 3 });
 /** Writes time out while their leader still leads. */
 const IMPATIENT = { machine: "full", workload: { ...workload, deadlineMs: 300 } } as const;
+/** A new process has few entries in memory, and reads the others slowly. */
+const SLOW_REPLAY = {
+  ...FULL,
+  hasMachines: true,
+  disk: { ...CALM_DISK, readMs: 2000 },
+  raftLimits: { ...raftLimits, cacheBytesMax: 2048 },
+} as const;
+const REPLAYED_COUNT = 300;
 
 function fullOf(scene: Scene, number: number): FullNode {
   const full = scene.host(number).process?.full;
@@ -179,6 +188,37 @@ function machineOutlivesLeader(scene: Scene): void {
   scene.until("the machine is taken for dead", () => health() === "critical");
 }
 
+/** All servers restart, and read their logs for longer than any TTL. The ledger judges when each of the three ends. */
+function replaysSlowly(scene: Scene): void {
+  const { ledger } = scene.world;
+  scene.lead(0);
+  const id = openSession(scene, 0);
+  ledger.sessionCreated(id, TTL_MS, scene.now);
+  ledger.beaten("s\u00001", TTL_MS, scene.now);
+  register(scene);
+  const { process } = scene.host(0);
+  if (process === undefined) throw new RangeError("The node 0 must run");
+  connectMachine(process, "m1");
+  const health = (): string | undefined => fullOf(scene, 0).fsm.registry.checkOn("m1", SERF_HEALTH)?.status;
+  scene.until("the machine is in the registry", () => health() === "passing");
+  const write = { kind: "kv-set", key: utf8("k"), value: utf8("v"), flags: 0n } as const;
+  const written = ask(scene, 0, async ({ replica }) =>
+    Promise.all(Array.from({ length: REPLAYED_COUNT }, async () => replica.write(write))),
+  );
+  scene.until("the log is long", () => written.answer !== undefined);
+  for (const number of [0, 1, 2]) scene.crash(number);
+  for (const number of [0, 1, 2]) scene.restart(number);
+  const leader = fullOf(scene, scene.elect());
+  const electedAt = scene.now;
+  scene.until("the leader has replayed its log", () => leader.replica.isSettledLeader(), 300_000);
+  expect(scene.now - electedAt).toBeGreaterThan(2 * MACHINE_TTL_MS);
+  const isOver = (): boolean =>
+    leader.fsm.sessions.count === 0 &&
+    leader.fsm.services.get("s", "1")?.status === "critical" &&
+    health() === "critical";
+  scene.until("all three have ended", isOver, 60_000);
+}
+
 function above(claim: string, options: SceneSetup["options"] & object, play: Scenario["play"]): Scenario {
   return {
     claim,
@@ -199,5 +239,6 @@ export const SESSIONS: readonly Scenario[] = [
   above("a leader that leads again after another one gives sessions their full TTL", FULL, leadsAgain),
   above("the end of an instance that registered anew in between is void", FULL, registersAnew),
   above("a machine outlives the leader that knew of it", { ...FULL, hasMachines: true }, machineOutlivesLeader),
+  above("no TTL runs while the leader replays its log", SLOW_REPLAY, replaysSlowly),
   above("a TTL is counted by a clock that nobody sets", FULL, wallClockIsSet),
 ];

@@ -53,7 +53,8 @@ export function acceptClientAgents(parts: AcceptOptions, doServersDiffer: () => 
   const keeper = new MachineKeeper({
     fsm: replica.fsm,
     clock,
-    leadingTerm: replica.leadingTerm.bind(replica),
+    ...replica.leadership,
+    hasCaughtUp: replica.hasCaughtUp.bind(replica),
     write: replica.write.bind(replica),
     terms: () => config.agents,
     note: (message, fields) => logger.warn(message, fields),
