@@ -63,19 +63,6 @@ export function rejectCopy(context: Context, { name, id }: ServiceRegister): voi
   if (id.toLowerCase().endsWith(`@${node}`) && node !== context.ownNodeName().toLowerCase()) throw conflictWith(placed);
 }
 
-/** Whether this server may not have applied a recent registration yet. */
-export function mayLag(context: Context): boolean {
-  return isServer(context) && !context.replica.isSettledLeader();
-}
-
-/**
- * Waits for all acknowledged writes, if it can. A failure is left to the write that follows: unlike a read, that waits
- * for an election, and a follower that is behind still forwards it.
- */
-export async function catchUp({ replica }: Context): Promise<void> {
-  await replica.prepareRead({ isConsistent: true });
-}
-
 /**
  * Prepares a registration at a server whose ID a client agent's instance may have. At the same address it is that
  * instance, and is rejected. Otherwise it takes the ID, and an agent that still has its own lists that as `ID@NODE`.
@@ -84,8 +71,6 @@ export async function catchUp({ replica }: Context): Promise<void> {
 export async function claimId(context: Context, call: WriteCall, command: ServiceRegister): Promise<ServiceRegister> {
   const { name, id, instance, cas } = command;
   const { registry, services } = context.replica.fsm;
-  if (mayLag(context) && registry.nodesAt(instance.address).some(({ kind }) => kind === "machine"))
-    await catchUp(context);
   const placed = instanceWithId(registry, name, id);
   if (placed?.node.kind !== "machine") return command;
   const row = services.get(name, placed.instance.instance);

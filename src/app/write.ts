@@ -1,5 +1,6 @@
 import type { Command, FsmResult, ResultOf } from "../fsm/index.ts";
 import type { WriteOptions, WriteOutcome } from "../replica/index.ts";
+import { rejectCheckCollision } from "./check-collisions.ts";
 import type { Context } from "./context.ts";
 import { ApiError } from "./errors.ts";
 import { refuseIfCancelled, writeFailure } from "./failures.ts";
@@ -27,6 +28,11 @@ export async function write<C extends Command>(
   command: C,
   options = writeOptionsOf(context, call),
 ): Promise<ResultOf<C>> {
+  const { fsm } = context.replica;
+  const isColliding = fsm.registry.checkCollisionOf(command) !== undefined;
+  // A repeat under an idempotency key only gets the stored result.
+  if (isColliding && (options.onceKey === undefined || !fsm.hasResultOf(options.onceKey)))
+    await rejectCheckCollision(context, command);
   return resultOf(await context.replica.write(command, options));
 }
 

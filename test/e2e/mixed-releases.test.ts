@@ -5,6 +5,7 @@ import { requires, unmet } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
 import { buildReleased, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
+import { expectSameState } from "./state-hashes.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
@@ -112,6 +113,56 @@ test.if(requires(RELEASE_HISTORY)).each([...RELEASES])(
       cluster_version: 8,
       next_version: null,
     });
+  },
+  900_000,
+);
+
+test.if(requires(RELEASE_HISTORY))(
+  "beside servers of 2.2.0, instances that share an ID keep their maintenances",
+  async () => {
+    const older = buildReleased(RELEASES.find(({ version }) => version === "2.2.0"));
+    const { nodes, urls, restart } = await startThreeNodes([], undefined, older);
+    const register = (name, id, address) => ["PUT /register", { name, id, address, port: 80 }] as const;
+    const drain = (name, id, enable = true) => [`PUT /services/${name}/maintenance?id=${id}&enable=${enable}`] as const;
+    const send = async (url, requests) => {
+      for (const [request, body] of requests) await done(url, request, body);
+    };
+    const expectStatuses = async (expected) => {
+      for (const url of urls)
+        for (const [name, status] of Object.entries(expected))
+          expect([url, name, (await done(url, `GET /services/${name}?consistent`)).instances[0].status]).toEqual([
+            url,
+            name,
+            status,
+          ]);
+    };
+    // The upgraded server replays a duplicate as the others have applied it.
+    await send(urls[0], [register("a", "old", "10.0.1.1"), register("b", "old", "10.0.1.2")]);
+    await send(urls[0], [
+      drain("a", "old"),
+      drain("b", "old"),
+      register("b", "old", "10.0.1.1"),
+      drain("a", "old", false),
+    ]);
+    await send(urls[0], [["DELETE /deregister/a?id=old"], ["DELETE /deregister/b?id=old"]]);
+    await nodes[2].end("SIGTERM");
+    const upgraded = await restart(2, KONSUL);
+
+    const [, , url] = urls;
+    await send(url, [register("web", "blue", "10.0.0.1"), register("jobs", "blue", "10.0.0.2")]);
+    await send(url, [drain("web", "blue"), drain("jobs", "blue")]);
+    expect((await call(url, ...register("jobs", "blue", "10.0.0.1"))).status).toBe(409);
+    await send(url, [register("http", "api-0", "10.0.0.3"), register("grpc", "api-0", "10.0.0.3")]);
+    await send(url, [drain("http", "api-0"), drain("grpc", "api-0")]);
+    await send(url, [register("grpc", "api-0", "10.0.0.4"), register("http", "api-0", "10.0.0.4")]);
+    await done(url, "POST /cluster/snapshot?local");
+    await upgraded.end("SIGTERM");
+    await restart(2, KONSUL);
+    await send(url, [drain("web", "blue", false), drain("grpc", "api-0", false)]);
+    await expectStatuses({ web: "passing", jobs: "critical", http: "critical", grpc: "passing" });
+    await send(url, [drain("http", "api-0", false)]);
+    await expectStatuses({ http: "passing" });
+    await expectSameState(urls);
   },
   900_000,
 );

@@ -20,8 +20,6 @@ export interface Health {
   readonly line: string;
 }
 
-/** The ID prefix of the check that puts an instance into maintenance. */
-export const MAINTENANCE = "_service_maintenance:";
 const LINE_MAX = 200;
 
 export function worse(a: Condition, b: Condition): Condition {

@@ -2,6 +2,8 @@ import type { RegistryChange } from "./registry-change.ts";
 
 /** The ID of the check that drains a node. */
 export const NODE_MAINTENANCE = "_node_maintenance";
+/** The ID of a check that drains an instance begins with this. The rest is the ID that the instance had on its node. */
+export const SERVICE_MAINTENANCE = "_service_maintenance:";
 
 /** What a maintenance applies to. */
 export type MaintenanceSubject = { readonly node: string } | { readonly service: string; readonly instance: string };
@@ -12,5 +14,5 @@ export function endedMaintenance({ key, row }: RegistryChange["checks"][number])
   // A deleted row has only its key, which `checkKeyText` has made.
   const [service = "", owner = "", id = ""] = key.split("\0");
   if (service === "") return id === NODE_MAINTENANCE ? { node: owner } : undefined;
-  return id.startsWith("_service_maintenance:") ? { service, instance: owner } : undefined;
+  return id.startsWith(SERVICE_MAINTENANCE) ? { service, instance: owner } : undefined;
 }

@@ -4,8 +4,9 @@ import type { ServiceTable } from "../services/service-apply.ts";
 import { parseServiceKey, type ServiceRow } from "../services/service-row.ts";
 import { checkDefinition, type CheckRow } from "./check-row.ts";
 import type { InstanceRow } from "./instance-row.ts";
+import { movedCheckId, placeOf } from "./native-place.ts";
 import { isOwnCheck, nameInInstance, nativeRow, ownCheckId, toActiveCheck } from "./native-view.ts";
-import { dropIfDerived, freeName } from "./registry-apply.ts";
+import { dropIfDerived } from "./registry-apply.ts";
 import type { RowMoment } from "./placed-rows.ts";
 import type { RegistryTables } from "./registry-tables.ts";
 
@@ -74,15 +75,13 @@ export class NativeTable implements ServiceTable {
     if (known.length > 0 || isAnyCritical(row)) tables.noteCritical(instance, moment.time);
   }
 
-  /** Puts the instance on a node that is named like its address. An instance of Consul's API stays on its node. */
   #putInstance(key: Uint8Array, row: ServiceRow): InstanceRow {
     const [tables, moment] = [this.#tables, this.#moment];
     const before = tables.instances.get(key);
     const { name: service, id: instance } = parseServiceKey(key);
-    const node = before === undefined || before.origin === "native" ? this.#nodeFor(row.address) : before.node;
+    const { node, id } = placeOf(tables, { service, instance, address: row.address, before });
+    if (before === undefined || before.origin === "native") this.#putNode(node, row.address);
     const isStaying = before?.node === node;
-    const isTaken = (id: string): boolean => tables.instanceOn(node, id) !== undefined;
-    const id = isStaying ? before.id : freeName(instance, service, isTaken);
     const moving = before === undefined || isStaying ? [] : tables.checksOf(before);
     for (const check of moving) tables.dropCheck(check);
     const isForSilence = this.#isForSilence ?? (row.ttlMs > 0 && (before?.deregisterAfterMs ?? 0) === 0);
@@ -103,23 +102,16 @@ export class NativeTable implements ServiceTable {
       },
       moment,
     );
-    for (const check of moving) {
-      const own = ownCheckId({ id: check.serviceId });
-      const isNamedAfterIt = check.id === own || check.id.startsWith(`${own}:`);
-      const checkId = isNamedAfterIt ? ownCheckId({ id }) + check.id.slice(own.length) : check.id;
-      tables.putCheck({ ...check, node, serviceId: id, id: checkId }, moment);
-    }
+    for (const check of moving)
+      tables.putCheck({ ...check, node, serviceId: id, id: movedCheckId(check, { id }) }, moment);
     if (before !== undefined && !isStaying) dropIfDerived(tables, before.node);
     return changed ?? defined(tables.instances.get(key), "the instance that was just put");
   }
 
-  #nodeFor(address: string): string {
-    const name = this.#tables.onlyNode ?? (address.replaceAll("\0", "") || "unknown");
-    const known = this.#tables.node(name);
-    if (known !== undefined) return known.name;
+  #putNode(name: string, address: string): void {
+    if (this.#tables.node(name) !== undefined) return;
     const fields = { id: "", taggedAddresses: [], meta: [], extra: "" };
     this.#tables.putNode({ ...fields, name, address, kind: "derived" }, this.#moment);
-    return name;
   }
 
   #putOwnCheck(instance: InstanceRow, old: CheckRow | undefined, row: ServiceRow): void {

@@ -40,15 +40,24 @@ export function dropCopiesOf(
   real: Endpoint,
   overwritten: InstanceRow | undefined,
 ): readonly ReplacedCopy[] {
-  // The first registration has replaced the copy. Another one at the same address belongs to another instance.
-  if (overwritten?.service === real.service && copySourceOf(overwritten) === undefined) return [];
-  const copy = copyOf(tables, real);
-  const isAlso = overwritten !== undefined && copySourceOf(overwritten) !== undefined && !isSameRow(overwritten, copy);
-  return [...(copy === undefined ? [] : [copy]), ...(isAlso ? [overwritten] : [])].map((instance) => {
+  return copiesReplacedBy(tables, real, overwritten).map((instance) => {
     const checks = tables.checksOf(instance);
     tables.dropInstance(instance);
     return { instance, checks };
   });
+}
+
+/** The copies that `dropCopiesOf` would remove. */
+export function copiesReplacedBy(
+  tables: RegistryTables,
+  real: Endpoint,
+  overwritten: InstanceRow | undefined,
+): readonly InstanceRow[] {
+  // The first registration has replaced the copy. Another one at the same address belongs to another instance.
+  if (overwritten?.service === real.service && copySourceOf(overwritten) === undefined) return [];
+  const copy = copyOf(tables, real);
+  const isAlso = overwritten !== undefined && copySourceOf(overwritten) !== undefined && !isSameRow(overwritten, copy);
+  return [...(copy === undefined ? [] : [copy]), ...(isAlso ? [overwritten] : [])];
 }
 
 function isSameRow(a: InstanceRow, b: InstanceRow | undefined): boolean {

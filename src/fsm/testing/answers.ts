@@ -45,7 +45,7 @@ const SERVICES: Questions<ServiceQueries> = {
   list: (services) => [...services.list()],
 };
 
-const REGISTRY: Questions<RegistryQueries, "onChange" | "moment" | "caches"> = {
+const REGISTRY: Questions<RegistryQueries, "onChange" | "moment" | "caches" | "checkCollisionOf"> = {
   rows: (registry) => [...registry.rows.all()],
   isConverted: (registry) => registry.isConverted,
   node: (registry) => namesOf(registry).map((name) => registry.node(name.toUpperCase())),

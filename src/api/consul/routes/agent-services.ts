@@ -1,12 +1,20 @@
 import { permissionsForRows, servicePermission } from "../../../acl/index.ts";
-import { isAbandoned, localNode, uncancellable, unexpectedResult } from "../../../app/index.ts";
 import {
-  checkDefinition,
+  catchUp,
+  drainCommand,
+  isAbandoned,
+  localNode,
+  mayLag,
+  uncancellable,
+  undrainCommands,
+  unexpectedResult,
+} from "../../../app/index.ts";
+import {
   checkInput,
+  NODE_MAINTENANCE,
   nodeInput,
   registration,
   registryScope,
-  type CheckInput,
   type InstanceInput,
   type PlacedInstance,
   type RegistryRegister,
@@ -54,15 +62,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     needs: "checked-by-handler",
     summary: "Enables or disables maintenance mode for a service, which adds a critical check",
     query: MAINTENANCE,
-    handle: async (call) => {
-      const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
-      call.access.authorize(servicePermission(instance, "write"));
-      return maintain(call, instance.node, {
-        id: `_service_maintenance:${instance.id}`,
-        name: "Service Maintenance Mode",
-        serviceId: instance.id,
-      });
-    },
+    handle: maintainService,
   },
   {
     method: "PUT",
@@ -71,11 +71,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     needs: "checked-by-handler",
     summary: "Enables or disables maintenance mode for this agent's node, which adds a critical check",
     query: MAINTENANCE,
-    handle: async (call) => {
-      const nodeName = localNode(call.context, call);
-      call.access.authorize({ resource: "node", level: "write", name: nodeName });
-      return maintain(call, nodeName, { id: "_node_maintenance", name: "Node Maintenance Mode", serviceId: "" });
-    },
+    handle: maintainNode,
   },
   {
     method: "GET",
@@ -165,30 +161,42 @@ async function deregister(call: Call): Promise<Reply> {
   return EMPTY;
 }
 
-async function maintain(
-  call: Call,
-  node: string,
-  { id, name, serviceId }: Pick<CheckInput, "id" | "name" | "serviceId">,
-): Promise<Reply> {
-  const { query } = call;
-  if (!query.has("enable")) throw badRequest("Missing value for enable");
-  if (query.boolean("enable") !== true) {
-    await write(call, { kind: "registry-deregister", node, checkId: id });
+async function maintainService(call: Call): Promise<Reply> {
+  const { context } = call;
+  // The instance's checks decide what is written.
+  if (mayLag(context)) await catchUp(context);
+  const placed = await findOrCatchUp(call, () => instanceNamed(call));
+  call.access.authorize(servicePermission(placed.instance, "write"));
+  const { registry } = context.replica.fsm;
+  const reason = maintenanceReason(call, "service");
+  if (reason !== undefined) return drain(call, drainCommand(registry, placed, reason));
+  for (const command of undrainCommands(registry, placed)) await write(call, command);
+  return EMPTY;
+}
+
+async function maintainNode(call: Call): Promise<Reply> {
+  const node = localNode(call.context, call);
+  call.access.authorize({ resource: "node", level: "write", name: node });
+  const notes = maintenanceReason(call, "node");
+  if (notes === undefined) {
+    await write(call, { kind: "registry-deregister", node, checkId: NODE_MAINTENANCE });
     return EMPTY;
   }
-  const defaultReason = `Maintenance mode is enabled for this ${serviceId === "" ? "node" : "service"}, but no reason was provided. This is a default message.`;
-  const check = checkInput(id, {
-    name,
-    serviceId,
-    notes: query.text("reason") ?? defaultReason,
-    type: "maintenance",
-    definition: checkDefinition({}),
-    status: "critical",
-  });
-  const result = await write(
-    call,
-    registration(nodeInput(node, { kind: "derived" }), { checks: [check], skipNodeUpdate: true }),
-  );
+  const fields = { name: "Node Maintenance Mode", notes, type: "maintenance", status: "critical" } as const;
+  const checks = [checkInput(NODE_MAINTENANCE, fields)];
+  return drain(call, registration(nodeInput(node, { kind: "derived" }), { checks, skipNodeUpdate: true }));
+}
+
+/** The reason of the maintenance that the request begins. Undefined: it ends one. */
+function maintenanceReason({ query }: Call, subject: "node" | "service"): string | undefined {
+  if (!query.has("enable")) throw badRequest("Missing value for enable");
+  if (query.boolean("enable") !== true) return undefined;
+  const fallback = `Maintenance mode is enabled for this ${subject}, but no reason was provided. This is a default message.`;
+  return query.text("reason") ?? fallback;
+}
+
+async function drain(call: Call, command: RegistryRegister): Promise<Reply> {
+  const result = await write(call, command);
   if (result.kind !== "registry-registered") throw unexpectedResult(result);
   return EMPTY;
 }

@@ -1,15 +1,18 @@
 import {
   ApiError,
   badRequest,
+  catchUp,
+  drainCommand,
   instanceWithId,
   isServer,
   localNode,
-  MAINTENANCE,
+  mayLag,
   readFailure,
+  undrainCommands,
   write,
   type Context,
 } from "../../../app/index.ts";
-import { checkInput, nodeInput, registration, type RegistryQueries } from "../../../fsm/index.ts";
+import type { RegistryQueries } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { INSTANCE } from "../parameters.ts";
@@ -38,7 +41,7 @@ export function maintenanceRoute(router: Router): void {
       200: MAINTENANCE_SET,
       404: "the instance does not exist",
       ...WRITE_FAILURES,
-      409: `several hosts use the default ID, ${WRITE_FAILURES[409]}`,
+      409: `several hosts use the default ID, another instance on the node has the ID of the check, ${WRITE_FAILURES[409]}`,
     },
   });
 }
@@ -52,30 +55,19 @@ async function setMaintenance(context: Context, call: Call<typeof MAINTENANCE_SE
     // A follower may not have applied a recent registration yet.
     const failure = await context.replica.prepareRead({ isConsistent: true });
     if (failure !== undefined) throw readFailure(failure);
-  }
+  } else if (mayLag(context)) await catchUp(context);
   const placed = instanceWithId(registry, name, id);
   const notFound = new ApiError("not_found", `There is no instance ${id} of ${name}`, { fields: { name, id } });
   if (placed === undefined) throw notFound;
   if (!query.has("id") && isServer(context) && placed.node.name !== localNode(context, call))
     rejectSharedId(registry, name);
   const isEnabled = query.flag("enable");
-  const serviceId = placed.instance.id;
-  const [node, checkId] = [placed.node.name, `${MAINTENANCE}${serviceId}`];
-  const check = checkInput(checkId, {
-    name: "Service Maintenance Mode",
-    serviceId,
-    notes: query.raw("reason") ?? "",
-    type: "maintenance",
-    status: "critical",
-  });
-  const result = await write(
-    context,
-    call,
-    isEnabled
-      ? registration(nodeInput(node, { kind: "derived" }), { checks: [check], skipNodeUpdate: true })
-      : { kind: "registry-deregister", node, checkId },
-  );
-  if (result.kind === "registry-no-service") throw notFound;
+  const node = placed.node.name;
+  const commands = isEnabled
+    ? [drainCommand(registry, placed, query.raw("reason") ?? "")]
+    : undrainCommands(registry, placed);
+  for (const command of commands)
+    if ((await write(context, call, command)).kind === "registry-no-service") throw notFound;
   const message = isEnabled ? "Maintenance mode enabled" : "Maintenance mode disabled";
   return call.respond.json({ message, name, id, node });
 }

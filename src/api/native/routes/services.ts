@@ -70,7 +70,7 @@ export function serviceRoutes(router: Router): void {
       responses: {
         200: REGISTERED,
         ...WRITE_FAILURES,
-        409: "`cas_conflict`; or without `id`, a live instance with another address has the name as its ID; or the ID is that of a client agent's instance",
+        409: "`cas_conflict`; or without `id`, a live instance with another address has the name as its ID; or the ID is that of a client agent's instance; or another owner on the node has a check ID that the instance needs",
       },
     })
     .delete("/deregister/:name", deregister, {
@@ -147,7 +147,8 @@ export async function register(context: Context, call: Call<typeof REGISTERED>):
   const hasResult = (key: string | undefined): boolean => key !== undefined && context.replica.fsm.hasResultOf(key);
   let mayBeFirst = isGuarded;
   const result = await retryOnConflict(async () => {
-    if (isGuarded && mayLag(context)) await catchUp(context);
+    // The checks below, and that of the check IDs, need all earlier registrations.
+    if (mayLag(context)) await catchUp(context);
     if (isGuarded) rejectTaken(context, name, address);
     const isFirst =
       mayBeFirst && !hasResult(onceKey) && (hasResult(firstKey) || !context.replica.fsm.services.get(name, id));
