@@ -30,6 +30,9 @@ export function failedResponseOf(cause: unknown): FailedResponse | undefined {
 /** The agent did not respond. A retry may succeed. */
 export class Unreachable extends CommandFailed {}
 
+/** The token is invalid, or lacks a permission. */
+export class Denied extends CommandFailed {}
+
 export function unreadable(file: string, cause: unknown): CommandFailed {
   return new CommandFailed(`Cannot read ${file}: ${readErrorReason(cause)}`);
 }

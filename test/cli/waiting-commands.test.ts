@@ -6,6 +6,7 @@ import { startAgent, startCluster, stopAgents, temporaryFolder } from "../api/ag
 import { until, untilLines, untilLogged } from "../until.ts";
 import { logOf } from "./command-log.ts";
 import { konsul, startCommand } from "./command.ts";
+import { overloaded, proxyOf } from "./failing-proxy.ts";
 
 afterEach(stopAgents);
 
@@ -80,6 +81,15 @@ test("consul lock says why it cannot take a free lock with its session", async (
   );
   using lock = start("consul lock c true", agent.url.origin);
   await untilLogged(lock, "The disk is full");
+});
+
+test("a job says why its run is not recorded yet", async () => {
+  const { url } = await startAgent();
+  await using proxy = proxyOf(url, ({ method, url: target }) =>
+    method === "PUT" && target.includes("last-run") ? overloaded() : undefined,
+  );
+  using lock = start("konsul lock job --once-per 1h --conflict-exit-code 0 -- true", proxy.url.origin);
+  await untilLogged(lock, "(overloaded). Retrying");
 });
 
 test("consul watch without a handler waits for a leader", async () => {

@@ -89,7 +89,7 @@ async function follow(args: ParsedArgs, sides: Mirror): Promise<never> {
       await passAndWait(sides, service, leftOut);
     } catch (cause) {
       if (cause instanceof UsageError || !(cause instanceof CommandFailed || cause instanceof BulkError)) throw cause;
-      await service.tell(sides.copy.client, "retrying", `Retrying: ${messageOf(cause)}`);
+      await service.tell("retrying", `Retrying: ${messageOf(cause)}`);
       await Bun.sleep(RETRY_MS);
     }
   }
@@ -110,11 +110,7 @@ async function passAndWait(sides: Mirror, service: MirrorService, leftOut: LeftO
   const failed = [...plan.skipped, ...run.skipped].find(({ isFailure }) => isFailure === true);
   const problem = plan.doubt === undefined ? failed && skippedText(failed) : refusal(plan.doubt);
   const tell = async (): Promise<void> =>
-    service.tell(
-      client,
-      problem === undefined ? "passing" : "critical",
-      problem ?? printable(`Following ${plan.origin.from}`),
-    );
+    service.tell(problem === undefined ? "passing" : "critical", problem ?? printable(`Following ${plan.origin.from}`));
   if (isDone) await tell();
   // A busy prefix gets at most half of the time.
   await Bun.sleep(Math.min(performance.now() - startedAt, RETRY_MS));

@@ -1,8 +1,10 @@
 import { LAST_RUN_FLAGS, messageOf, urlKey, utf8 } from "../../base/index.ts";
+import type { KonsulError } from "../../client/index.ts";
 import { failure, type Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
+import { lockWaitLog } from "./retry.ts";
 
 /** Cron can be late, and a daily job must not skip a day because it now starts a minute early. */
 const SLACK = 0.1;
@@ -77,7 +79,14 @@ export class LastRun {
     void sessionLost.then(() => lost.abort(new Error("the lock was lost meanwhile")));
     const body = utf8(began.toISOString());
     const path = `${this.#path}&flags=${LAST_RUN_FLAGS}`;
-    const request = { method: "PUT", path, body, retry: "always", timeoutMs: Infinity } as const;
+    const onFailure = lockWaitLog();
+    let count = 0;
+    const shouldRetry = (error: KonsulError): boolean => {
+      count += 1;
+      onFailure(error, count);
+      return true;
+    };
+    const request = { method: "PUT", path, body, retry: "always", timeoutMs: Infinity, shouldRetry } as const;
     await this.#client.transport.json({ ...request, signal: lost.signal }).catch((cause: unknown) => {
       throw new CommandFailed(
         `The job succeeded, but was not recorded in ${this.#lock}/last-run, so it may run again: ${messageOf(cause)}`,

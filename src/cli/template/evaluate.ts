@@ -176,6 +176,7 @@ class Evaluation {
     const given = [...more.map((one) => this.#operand(one, place)), ...piped];
     const found = FUNCTIONS.get(name);
     if (found === undefined) throw new TemplateError(`function ${name} is not defined`, line);
+    this.#context.data.onCall?.(line);
     return withLineNumber(line, () => callFunction(name, found, given, this.#context));
   }
 

@@ -9,6 +9,8 @@ export interface TemplateData {
   readonly state: (source: Source) => State | undefined;
   /** Blocks the rendering until this exists. */
   readonly wait: (what: string) => void;
+  /** Gets the line of each function before it is called. */
+  readonly onCall?: (line: number) => void;
 }
 
 /** What functions get besides their arguments. */

@@ -47,8 +47,10 @@ export interface Template {
 
 export class TemplateError extends Error {
   override readonly name = "TemplateError";
+  readonly line: number;
 
   constructor(message: string, line: number) {
     super(`line ${line}: ${message}`);
+    this.line = line;
   }
 }

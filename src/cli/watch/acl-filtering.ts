@@ -1,14 +1,11 @@
 import { errorOf, withQuery, type Reply } from "../../client/index.ts";
 import type { ApiResponse, Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
-import { CommandFailed } from "../errors.ts";
+import { Denied } from "../errors.ts";
 
 const FILTERED = "X-Consul-Results-Filtered-By-Acls";
 
 type Body = Readonly<Record<string, unknown>>;
-
-/** The token is invalid, or may not read a source. */
-export class Denied extends CommandFailed {}
 
 /**
  * Consul's API silently filters out what a token may not read. An empty or partial list of instances would then replace

@@ -12,11 +12,11 @@ import {
   type Reply,
 } from "../../client/index.ts";
 import { toCommandError, type Client } from "../agent-api/client.ts";
-import { CommandFailed, unreadable } from "../errors.ts";
+import { CommandFailed, Denied, unreadable } from "../errors.ts";
 import { lineOf, toEntry } from "../../bulk/entry.ts";
 import { say } from "../terminal/messages.ts";
 import { WaitLog } from "../terminal/wait-log.ts";
-import { checkAclFiltering, Denied } from "./acl-filtering.ts";
+import { checkAclFiltering } from "./acl-filtering.ts";
 import { pathOf, type RemoteSource, type Source, type State } from "./source.ts";
 
 interface FollowOptions {
@@ -25,6 +25,8 @@ interface FollowOptions {
   readonly isPolled: () => boolean;
   /** Whether keys begin with a stale read. Services always do. */
   readonly isStale: boolean;
+  /** Is called for each read that succeeds, also without a change, and for each that is retried. */
+  readonly onRead?: (hasSucceeded: boolean) => void;
 }
 
 /** The current state, then every later one. States in quick succession may be skipped. @throws CommandFailed */
@@ -35,10 +37,11 @@ export async function* follow(client: Client, source: Source, options: FollowOpt
   }
   try {
     const target = client.in(source.datacenter);
-    yield* distinct(
-      source.kind === "leader" ? followLeader(target, options.signal) : permittedStates(target, source, options),
-      ({ exists, bytes }) => `${exists} ${Bun.hash(bytes)}`,
-    );
+    const all = source.kind === "leader" ? followLeader(target, options) : permittedStates(target, source, options);
+    yield* distinct(all, ({ exists, bytes }) => {
+      options.onRead?.(true);
+      return `${exists} ${Bun.hash(bytes)}`;
+    });
   } catch (cause) {
     if (!(cause instanceof KonsulError)) throw cause;
     // Consul's API gives its reasons as plain text.
@@ -50,9 +53,9 @@ export async function* follow(client: Client, source: Source, options: FollowOpt
 async function* states(
   client: Client,
   source: RemoteSource,
-  { isStale, ...options }: FollowOptions,
+  { isStale, onRead, ...options }: FollowOptions,
 ): AsyncGenerator<State> {
-  const settings = { ...options, from: isStale ? ("stale" as const) : undefined, onFailure: watchWaitLog() };
+  const settings = { ...options, from: isStale ? ("stale" as const) : undefined, onFailure: watchWaitLog(onRead) };
   if (source.kind !== "prefix" && source.kind !== "pairs") {
     // A service without instances is an empty list, or its consumer would keep a dead address.
     const missing: State =
@@ -86,9 +89,10 @@ async function* permittedStates(client: Client, source: RemoteSource, options: F
 }
 
 /** Says why a watch's request is retried. */
-export function watchWaitLog(): (error: KonsulError, count: number) => void {
+export function watchWaitLog(onRead?: FollowOptions["onRead"]): (error: KonsulError, count: number) => void {
   const log = new WaitLog();
   return (error, count) => {
+    onRead?.(false);
     if (count === 1) log.reset();
     // Consul's API gives its reasons as plain text.
     const { text } = error.details;
@@ -100,8 +104,8 @@ export function watchWaitLog(): (error: KonsulError, count: number) => void {
 const POLL_MS = 1000;
 const LEADER_POLL_MS = 2000;
 
-async function* followLeader(client: Client, signal: AbortSignal): AsyncGenerator<State> {
-  const onFailure = watchWaitLog();
+async function* followLeader(client: Client, { signal, onRead }: FollowOptions): AsyncGenerator<State> {
+  const onFailure = watchWaitLog(onRead);
   for (let failures = 0; !signal.aborted; await Bun.sleep(LEADER_POLL_MS)) {
     try {
       yield { exists: await hasLeader(client, signal), bytes: new Uint8Array() };

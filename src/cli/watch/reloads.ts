@@ -3,6 +3,7 @@ import { basename, dirname, join } from "node:path";
 import { messageOf } from "../../base/index.ts";
 import { say } from "../terminal/messages.ts";
 import { hasContent, replace } from "./replace-file.ts";
+import { commandFailures, type Health } from "./report.ts";
 import { endsWithin, retryPauseMs, type RunCommand } from "./run-on-change.ts";
 
 /** A command often only signals a service, whose reload is still under way when a burst's next write arrives. */
@@ -22,8 +23,8 @@ interface Reload {
   readonly held: Map<string, Uint8Array>;
   state: "idle" | "running" | "hung";
   failures: number;
-  /** Exit code of the last attempt. */
-  code: number;
+  /** Exit code of the last attempt. Undefined: none has ended yet. */
+  code?: number;
   /** It is part of the next round: a file has changed, or the pause after a failure is over. */
   isDue: boolean;
   retry?: Timer;
@@ -50,7 +51,6 @@ export class Reloads {
       held: new Map(),
       state: "idle",
       failures: 0,
-      code: 0,
       isDue: false,
     }));
   }
@@ -58,6 +58,14 @@ export class Reloads {
   /** Rejects with a CommandFailed if a file that had to wait cannot be written. */
   get failure(): Promise<never> {
     return this.#failure.promise;
+  }
+
+  get health(): Health {
+    const pending = this.#reloads.filter(({ outputs }) => outputs.size > 0);
+    const failures = pending.flatMap(({ outputs, state, code }) =>
+      commandFailures(state === "hung", code).map((cause) => `${[...outputs].join(", ")}: ${cause}`),
+    );
+    return { failures, isStarting: pending.some(({ code }) => code === undefined) };
   }
 
   /** Writes the file if it is new, which makes its command due. @throws CommandFailed */
@@ -88,7 +96,7 @@ export class Reloads {
     this.#isFinishing = true;
     this.start();
     await Promise.race([this.failure, this.#working]);
-    return this.#reloads.findLast(({ code }) => code !== 0)?.code ?? 0;
+    return this.#reloads.findLast(({ failures }) => failures > 0)?.code ?? 0;
   }
 
   /** Whether an earlier process ended before its reload succeeded. */

@@ -1,5 +1,5 @@
 import type { Client } from "../agent-api/client.ts";
-import { CommandFailed, UsageError } from "../errors.ts";
+import { CommandFailed, Denied, UsageError } from "../errors.ts";
 import { readText } from "../input.ts";
 import { evaluate } from "../template/evaluate.ts";
 import { unsupportedFunctionError } from "../template/functions.ts";
@@ -8,9 +8,9 @@ import { parseTemplate } from "../template/parse.ts";
 import { isStackOverflow } from "../template/signature.ts";
 import { TemplateError, type Template } from "../template/syntax.ts";
 import { say } from "../terminal/messages.ts";
-import { Denied } from "./acl-filtering.ts";
 import { FileFailure } from "./file-failure.ts";
 import { Reloads, type ReloadOptions } from "./reloads.ts";
+import type { Health, StartReports } from "./report.ts";
 import { SourceCache, type Debounce, type Watched } from "./source-cache.ts";
 
 /** A file that is rendered from a template. */
@@ -29,12 +29,13 @@ export function targetOf(written: string): Target {
   return { input, output, command: command.length === 0 ? undefined : command.join(":") };
 }
 
-interface RenderOptions extends ReloadOptions {
+export interface WatchOptions extends ReloadOptions {
   /** Return once all files are rendered. */
   readonly isOnce: boolean;
   /** Whether keys begin with a stale read. */
   readonly isStale: boolean;
   readonly debounce: Debounce | undefined;
+  readonly startReports?: StartReports;
 }
 
 interface RenderedFile {
@@ -43,22 +44,27 @@ interface RenderedFile {
   /** What the last complete evaluation has read. An evaluation that lacks data may not reach all of it. */
   sources: ReadonlySet<Watched>;
   readonly failure: FileFailure;
+  /** The result of the last evaluation. */
+  outcome: Outcome;
 }
 
 /** Keeps the files up to date. Returns the exit code of a failed command. @throws CommandFailed */
-export async function renderFiles(client: Client, targets: readonly Target[], options: RenderOptions): Promise<number> {
+export async function renderFiles(client: Client, targets: readonly Target[], options: WatchOptions): Promise<number> {
   const files = targets.map((target): RenderedFile => ({
     target,
     template: parsed(target.input),
     sources: new Set(),
     failure: new FileFailure(target.output),
+    outcome: { kind: "loading" },
   }));
   const reloads = new Reloads(
     targets.flatMap(({ command }) => command ?? []),
     options,
   );
+  const known = new SourceCache(client, options);
+  options.startReports?.(known, () => healthOf(files, reloads));
   try {
-    await Promise.race([reloads.failure, keepRendered(files, new SourceCache(client, options), reloads, options)]);
+    await Promise.race([reloads.failure, keepRendered(files, known, reloads, options)]);
   } catch (cause) {
     // A command that was abandoned would run again at every start.
     await reloads.finish().catch(() => undefined);
@@ -67,21 +73,30 @@ export async function renderFiles(client: Client, targets: readonly Target[], op
   return reloads.finish();
 }
 
+function healthOf(files: readonly RenderedFile[], { health }: Reloads): Health {
+  const failures = files.flatMap(({ target, outcome }) => {
+    if (outcome.kind === "rendered" || outcome.kind === "loading") return [];
+    const cause = outcome.kind === "missing" ? "a key is missing" : outcome.cause;
+    return `${target.output}: ${cause} (${target.input}, line ${outcome.line})`;
+  });
+  const isLoading = files.some(({ outcome }) => outcome.kind === "loading");
+  return { failures: [...failures, ...health.failures], isStarting: isLoading || health.isStarting };
+}
+
 /** Returns only with `isOnce`. @throws CommandFailed */
 async function keepRendered(
   files: readonly RenderedFile[],
   known: SourceCache,
   reloads: Reloads,
-  { isOnce, debounce }: RenderOptions,
+  { isOnce, debounce }: WatchOptions,
 ): Promise<void> {
   let reported: ReadonlySet<string> = new Set();
   for (;;) {
-    const outcomes: Outcome[] = [];
     const used = new Set<Watched>();
     for (const file of files) {
       const sources = new Set<Watched>();
       const outcome = render(file, known, sources);
-      outcomes.push(outcome);
+      file.outcome = outcome;
       if (outcome.kind !== "loading") file.sources = sources;
       for (const source of sources.union(file.sources)) used.add(source);
       if (outcome.kind === "rendered") reloads.write(file.target.output, outcome.bytes, file.target.command);
@@ -89,11 +104,11 @@ async function keepRendered(
       else file.failure.fail(outcome.error, isOnce || outcome.error instanceof Denied, performance.now());
     }
     known.keepOnly(used);
-    const missing = new Set(outcomes.flatMap((outcome) => (outcome.kind === "missing" ? outcome.names : [])));
+    const missing = new Set(files.flatMap(({ outcome }) => (outcome.kind === "missing" ? outcome.names : [])));
     for (const what of missing) if (!reported.has(what)) say.info(`There is no ${what}: waiting for it`);
     reported = missing;
     reloads.start();
-    if (isOnce && outcomes.every(({ kind }) => kind === "rendered")) return;
+    if (isOnce && files.every(({ outcome }) => outcome.kind === "rendered")) return;
     const dueAt = Math.min(...files.map(({ failure }) => failure.dueAt));
     await known.nextBatch(debounce, dueAt === Infinity ? undefined : Math.max(0, dueAt - performance.now()));
   }
@@ -103,15 +118,16 @@ async function keepRendered(
 type Outcome =
   | { readonly kind: "rendered"; readonly bytes: Uint8Array }
   | { readonly kind: "loading" }
-  | { readonly kind: "missing"; readonly names: readonly string[] }
-  | { readonly kind: "failed"; readonly error: Error };
+  | { readonly kind: "missing"; readonly names: readonly string[]; readonly line: number }
+  | { readonly kind: "failed"; readonly error: Error; readonly cause: string; readonly line: number };
 
 /** Adds what it reads to `sources`. @throws CommandFailed for an error that no change of data can mend */
 function render({ template, target }: RenderedFile, known: SourceCache, sources: Set<Watched>): Outcome {
   const missing: string[] = [];
   let isKnown = true;
   let text = "";
-  let failure: Error | undefined;
+  let failure: Extract<Outcome, { kind: "failed" }> | undefined;
+  let line = 1;
   try {
     text = evaluate(template, {
       state: (source) => {
@@ -120,20 +136,26 @@ function render({ template, target }: RenderedFile, known: SourceCache, sources:
         sources.add(watched);
         if (state !== undefined && !(state instanceof Error)) return state;
         // After a source that is loading, the template may be in a branch that it will not take.
-        if (isKnown) failure = state;
+        if (isKnown && state !== undefined)
+          failure = { kind: "failed", error: state, cause: "data cannot be read", line };
         isKnown = false;
         return undefined;
       },
       wait: (what) => void missing.push(what),
+      // The first missing key keeps its line.
+      onCall: (at) => void (line = missing.length === 0 ? at : line),
     });
   } catch (cause) {
     // Functions get nil in place of missing data, and may reject it.
-    if (isKnown && missing.length === 0) failure = failureOf(target.input, cause);
+    if (isKnown && missing.length === 0) {
+      if (cause instanceof TemplateError) line = cause.line;
+      failure = { kind: "failed", error: failureOf(target.input, cause), cause: "a value is malformed", line };
+    }
   }
-  if (failure !== undefined && sources.size === 0) throw failure;
-  if (failure !== undefined) return { kind: "failed", error: failure };
+  if (failure !== undefined && sources.size === 0) throw failure.error;
+  if (failure !== undefined) return failure;
   if (!isKnown) return { kind: "loading" };
-  return missing.length > 0 ? { kind: "missing", names: missing } : { kind: "rendered", bytes: toBytes(text) };
+  return missing.length > 0 ? { kind: "missing", names: missing, line } : { kind: "rendered", bytes: toBytes(text) };
 }
 
 function parsed(input: string): Template {

@@ -23,6 +23,8 @@ export interface Watched {
   readonly source: Source;
   /** Undefined while it loads. After an error, such as a denial, it is read again every few seconds. */
   state: State | Error | undefined;
+  /** Whether its last read has failed, so that its state may be outdated. */
+  isFailing?: boolean;
   readonly stop: AbortController;
 }
 
@@ -38,6 +40,7 @@ export class SourceCache {
   /** Whether a source has got its first state since the last batch. */
   #hasLoaded = false;
   #onChange: (() => void) | undefined;
+  #endedBy: Error | undefined;
 
   constructor(client: Client, { isStale }: { readonly isStale: boolean }) {
     this.#client = client;
@@ -54,6 +57,17 @@ export class SourceCache {
     return watched;
   }
 
+  /** Whether every source is loaded, and follows its changes. */
+  get isCurrent(): boolean {
+    return this.#watched.values().every(({ state, isFailing }) => state !== undefined && isFailing !== true);
+  }
+
+  /** Makes the watch throw this error when it next waits for a change, so that it abandons no command. */
+  end(error: Error): void {
+    this.#endedBy = error;
+    this.#onChange?.();
+  }
+
   keepOnly(used: ReadonlySet<Watched>): void {
     for (const [id, watched] of this.#watched) {
       if (used.has(watched)) continue;
@@ -65,13 +79,14 @@ export class SourceCache {
 
   /** Waits for a change since the last call. Returns false if `waitMs` pass without one. */
   async changed(waitMs?: number): Promise<boolean> {
-    if (!this.#hasChanged) {
+    if (!this.#hasChanged && this.#endedBy === undefined) {
       const { promise, resolve } = Promise.withResolvers<void>();
       this.#onChange = resolve;
       const timer = waitMs === undefined ? undefined : setTimeout(resolve, waitMs);
       await promise;
       clearTimeout(timer);
     }
+    if (this.#endedBy !== undefined) throw this.#endedBy;
     const hasChanged = this.#hasChanged;
     this.#hasChanged = false;
     return hasChanged;
@@ -119,9 +134,11 @@ export class SourceCache {
       if (this.#blocking.size < BLOCKING_QUERIES_MAX && !signal.aborted) this.#blocking.add(watched);
       return !this.#blocking.has(watched);
     };
+    const onRead = (hasSucceeded: boolean): void => void (watched.isFailing = !hasSucceeded);
+    const options = { signal, isPolled, onRead, isStale: this.#isStale };
     for (; !signal.aborted; await Bun.sleep(REJECTED_RETRY_MS)) {
       try {
-        for await (const state of follow(this.#client, watched.source, { signal, isPolled, isStale: this.#isStale }))
+        for await (const state of follow(this.#client, watched.source, options))
           if (!signal.aborted) this.#update(watched, state);
       } catch (cause) {
         if (!signal.aborted) this.#update(watched, cause instanceof Error ? cause : new CommandFailed(String(cause)));

@@ -5,8 +5,9 @@ import { UsageError } from "../errors.ts";
 import { readInheritance } from "../processes/inheritance.ts";
 import { say } from "../terminal/messages.ts";
 import { write } from "../terminal/standard-output.ts";
-import { renderFiles, targetOf } from "./render-files.ts";
-import { commandRunner, retryPauseMs, type RunCommand } from "./run-on-change.ts";
+import { renderFiles, targetOf, type WatchOptions } from "./render-files.ts";
+import { commandFailures, keepReported, type StartReports } from "./report.ts";
+import { commandRunner, retryPauseMs } from "./run-on-change.ts";
 import { SourceCache, type Debounce } from "./source-cache.ts";
 import { nameOf, type Source, type State } from "./source.ts";
 
@@ -26,18 +27,26 @@ export async function watch(args: ParsedArgs): Promise<number> {
   if (debounce !== undefined && templates.length === 0) throw new UsageError("--wait needs --template");
   if (args.has("passing") && !args.has("service")) say.warn("--passing has no effect without --service");
   const timeoutMs = parseCommandTimeout(args.one("command-timeout"));
+  const reportAs = args.one("report-as");
+  for (const flag of ["once", "datacenter"])
+    if (reportAs !== undefined && args.has(flag)) throw new UsageError(`--report-as cannot be used with --${flag}`);
+  if (reportAs === "") throw new UsageError("--report-as must not be empty");
   const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
   // Consul's API reports a name without a link like an outage, for which a template would wait.
   if (args.has("datacenter")) await checkDatacenter(client);
   const run = commandRunner(timeoutMs, inheritance);
-  if (source !== undefined) return watchSource(args, client, source, run);
-  if (args.positionals.length > 0)
-    throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
   const isOnce = args.has("once");
   const hungMs = isOnce || timeoutMs !== undefined ? undefined : HUNG_MS;
-  return renderFiles(client, templates.map(targetOf), { isOnce, isStale: args.has("stale"), debounce, run, hungMs });
+  const startReports: StartReports = (known, health) => {
+    if (reportAs !== undefined) void keepReported(client, reportAs, known, health);
+  };
+  const options = { isOnce, isStale: args.has("stale"), debounce, run, hungMs, startReports };
+  if (source !== undefined) return watchSource(client, source, args.positionals, options);
+  if (args.positionals.length > 0)
+    throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
+  return renderFiles(client, templates.map(targetOf), options);
 }
 
 /** `MIN:MAX` or `MIN`, as in consul-template. @throws UsageError */
@@ -79,22 +88,37 @@ function sourcesOf(args: ParsedArgs): readonly Source[] {
  * Changes are coalesced while the command runs, and it next gets the newest state. A failed command is retried with the
  * same state.
  */
-async function watchSource(args: ParsedArgs, client: Client, source: Source, run: RunCommand): Promise<number> {
-  const known = new SourceCache(client, { isStale: args.has("stale") });
+async function watchSource(
+  client: Client,
+  source: Source,
+  command: readonly string[],
+  options: WatchOptions,
+): Promise<number> {
+  const known = new SourceCache(client, options);
+  const watched = known.get(source);
   let seen: State | undefined;
+  let code: number | undefined;
+  let hungAt = Infinity;
+  options.startReports?.(known, () => ({
+    failures: seen?.exists === false ? ["the key is missing"] : commandFailures(performance.now() > hungAt, code),
+    isStarting: code === undefined,
+  }));
   for (let failures = 0; ;) {
-    const { state } = known.get(source);
+    const { state } = watched;
     if (state instanceof Error) throw state;
-    if (state?.exists === false && state !== seen) {
+    const isNew = state !== seen;
+    seen = state;
+    if (state?.exists === false && isNew) {
       // Replacing a good configuration with an empty one would do harm.
       say.info(`There is no ${nameOf(source)}: waiting for it`);
       failures = 0;
-    } else if (state?.exists === true && (state !== seen || failures > 0)) {
-      const code = args.positionals.length === 0 ? await print(state.bytes) : await run(args.positionals, state.bytes);
-      if (args.has("once")) return code;
+    } else if (state?.exists === true && (isNew || failures > 0)) {
+      hungAt = performance.now() + (options.hungMs ?? Infinity);
+      code = command.length === 0 ? await print(state.bytes) : await options.run(command, state.bytes);
+      hungAt = Infinity;
+      if (options.isOnce) return code;
       failures = code === 0 ? 0 : failures + 1;
     }
-    seen = state;
     await known.changed(failures === 0 ? undefined : retryPauseMs(failures));
   }
 }
