@@ -49,6 +49,8 @@ export class LogDisk {
   /** The transaction whose sync failed. */
   #failed: Transaction | undefined;
   isBroken = false;
+  /** Extra ms of each read, which make a replay slow. */
+  extraReadMs = 0;
   /**
    * True while a fault may undo writes. The disk then keeps its image from before the last transaction and before the
    * last vote.
@@ -142,7 +144,7 @@ export class LogDisk {
       },
       read: (range, done) => {
         const entries = this.#read(range);
-        this.#scheduler.after(this.#options.readMs * (0.5 + this.#random.float()), () =>
+        this.#scheduler.after(this.extraReadMs + this.#options.readMs * (0.5 + this.#random.float()), () =>
           gate.enter(() =>
             done(entries === "damaged" ? err({ kind: "damaged", message: "wrong checksum" }) : ok(entries)),
           ),

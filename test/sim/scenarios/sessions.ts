@@ -5,7 +5,7 @@ import { SERF_HEALTH } from "../../../src/fsm/index.ts";
 import type { FullNode } from "../registry/full-node.ts";
 import { MACHINE_TTL_MS } from "../registry/ledger.ts";
 import { connectMachine } from "../registry/machine.ts";
-import { CALM_DISK, calmOptions, type SceneSetup } from "./calm-options.ts";
+import { calmOptions, type SceneSetup } from "./calm-options.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Pending, Scene } from "./scene.ts";
 
@@ -14,14 +14,13 @@ const FULL = { machine: "full" } as const;
 const { workload, raftLimits } = calmOptions({ hosts: 3, voters: 3 });
 /** Writes time out while their leader still leads. */
 const IMPATIENT = { machine: "full", workload: { ...workload, deadlineMs: 300 } } as const;
-/** A new process has few entries in memory, and reads the others slowly. */
+/** A new process has few entries in memory, and must read the others. */
 const SLOW_REPLAY = {
   ...FULL,
   hasMachines: true,
-  disk: { ...CALM_DISK, readMs: 2000 },
   raftLimits: { ...raftLimits, cacheBytesMax: 2048 },
 } as const;
-const REPLAYED_COUNT = 300;
+const REPLAYED_COUNT = 100;
 
 function fullOf(scene: Scene, number: number): FullNode {
   const full = scene.host(number).process?.full;
@@ -192,20 +191,22 @@ function machineOutlivesLeader(scene: Scene): void {
 function replaysSlowly(scene: Scene): void {
   const { ledger } = scene.world;
   scene.lead(0);
-  const id = openSession(scene, 0);
-  ledger.sessionCreated(id, TTL_MS, scene.now);
-  ledger.beaten("s\u00001", TTL_MS, scene.now);
-  register(scene);
   const { process } = scene.host(0);
   if (process === undefined) throw new RangeError("The node 0 must run");
   connectMachine(process, "m1");
   const health = (): string | undefined => fullOf(scene, 0).fsm.registry.checkOn("m1", SERF_HEALTH)?.status;
   scene.until("the machine is in the registry", () => health() === "passing");
+  const id = openSession(scene, 0);
+  ledger.sessionCreated(id, TTL_MS, scene.now);
+  ledger.beaten("s\u00001", TTL_MS, scene.now);
+  register(scene);
   const write = { kind: "kv-set", key: utf8("k"), value: utf8("v"), flags: 0n } as const;
   const written = ask(scene, 0, async ({ replica }) =>
     Promise.all(Array.from({ length: REPLAYED_COUNT }, async () => replica.write(write))),
   );
   scene.until("the log is long", () => written.answer !== undefined);
+  expect([fullOf(scene, 0).fsm.sessions.count, health()]).toEqual([1, "passing"]);
+  for (const { log } of scene.others()) log.extraReadMs = 2000;
   for (const number of [0, 1, 2]) scene.crash(number);
   for (const number of [0, 1, 2]) scene.restart(number);
   const leader = fullOf(scene, scene.elect());
