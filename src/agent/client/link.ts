@@ -456,6 +456,10 @@ export class Link {
   /** The server still finishes its requests: a write cannot be sent again, and a backup or watch may take any time. */
   #release(server: ServerConnection): void {
     server.send({ kind: "left" });
-    server.closeWhen(() => server.isSilent || server.requests.isIdle || this.#state === "stopped");
+    server.closeWhen(() => {
+      // A rotation waits until no connection has old credentials, so a watch must resume on a new one.
+      if (server.isOutdated) server.requests.endStreams("this agent has new credentials");
+      return server.isSilent || server.requests.isIdle || this.#state === "stopped";
+    });
   }
 }
