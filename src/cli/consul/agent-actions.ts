@@ -1,6 +1,6 @@
 import { messageOf } from "../../base/index.ts";
 import type { ConsulClient } from "../index.ts";
-import { CommandFailed, stdout, UsageError } from "../index.ts";
+import { CommandFailed, stdout, unlessUnreachable, UsageError } from "../index.ts";
 import { ignored, rejected, string, boolean, type Command } from "./declaration.ts";
 import { out, printError } from "./output.ts";
 import { localAgent } from "./local-agent.ts";
@@ -118,13 +118,22 @@ async function monitor(client: ConsulClient, args: Args): Promise<number> {
   };
   // An interrupt is the usual end.
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(0));
-  const { body } = await client.download("agent/monitor", { query });
-  const lines: AsyncIterable<Uint8Array> = body ?? new ReadableStream();
-  try {
-    for await (const part of lines) stdout.write(part);
-  } catch {
-    // Reported below.
+  for (let hasNewToken = true; hasNewToken;) {
+    const { body } = await client.download("agent/monitor", { query });
+    const secret = await client.secret();
+    await printAll(body ?? new ReadableStream());
+    // The stream also ends with its token, and does not say so. Another request names that cause, or finds a successor.
+    await unlessUnreachable(async () => client.request("agent/self"));
+    hasNewToken = (await client.secret()) !== secret;
   }
   printError("Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
   return 1;
+}
+
+async function printAll(lines: AsyncIterable<Uint8Array>): Promise<void> {
+  try {
+    for await (const part of lines) stdout.write(part);
+  } catch {
+    // A stream that breaks has ended.
+  }
 }
