@@ -132,7 +132,7 @@ test("a node without a leader for long refuses requests only for now: konsul kv 
   expect([answer.status, answer.body.error]).toEqual([503, "stale"]);
   const words = ["kv", "watch", "a", "--http-addr", node.url, "--token", secret];
   const watcher = tracked(Bun.spawn([KONSUL, ...words], { stdout: "pipe", stderr: "pipe" }));
-  expect(new TextDecoder().decode((await watcher.stderr.getReader().read()).value)).toContain("reconnecting");
+  expect(new TextDecoder().decode((await watcher.stderr.getReader().read()).value)).toMatch(/\(stale\).*Retrying/);
   for (const { child } of [leader, other]) child.kill("SIGCONT");
   await until("the watch is open", async () => (await metricsOf(node, root)).includes("konsul_watchers 1"));
   await until("a write succeeds", async () => (await call(node, root, "PUT /kv/a", "1")).status, { equals: 200 });

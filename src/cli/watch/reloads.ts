@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import { messageOf } from "../../base/index.ts";
 import { say } from "../terminal/messages.ts";
 import { hasContent, replace } from "./replace-file.ts";
-import { commandFailures, type Health } from "./report.ts";
+import { commandFailure, type Health } from "./report.ts";
 import { endsWithin, retryPauseMs, type RunCommand } from "./run-on-change.ts";
 
 /** A command often only signals a service, whose reload is still under way when a burst's next write arrives. */
@@ -62,10 +62,11 @@ export class Reloads {
 
   get health(): Health {
     const pending = this.#reloads.filter(({ outputs }) => outputs.size > 0);
-    const failures = pending.flatMap(({ outputs, state, code }) =>
-      commandFailures(state === "hung", code).map((cause) => `${[...outputs].join(", ")}: ${cause}`),
-    );
-    return { failures, isStarting: pending.some(({ code }) => code === undefined) };
+    const failures = pending.flatMap(({ outputs, state, code }) => {
+      const cause = commandFailure(state === "hung", code);
+      return cause === undefined ? [] : `${[...outputs].join(", ")}: ${cause}`;
+    });
+    return { failure: failures[0], isStarting: pending.some(({ code }) => code === undefined) };
   }
 
   /** Writes the file if it is new, which makes its command due. @throws CommandFailed */

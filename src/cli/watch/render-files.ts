@@ -10,7 +10,7 @@ import { TemplateError, type Template } from "../template/syntax.ts";
 import { say } from "../terminal/messages.ts";
 import { FileFailure } from "./file-failure.ts";
 import { Reloads, type ReloadOptions } from "./reloads.ts";
-import type { Health, StartReports } from "./report.ts";
+import { keepReported, type Health } from "./report.ts";
 import { SourceCache, type Debounce, type Watched } from "./source-cache.ts";
 
 /** A file that is rendered from a template. */
@@ -35,7 +35,7 @@ export interface WatchOptions extends ReloadOptions {
   /** Whether keys begin with a stale read. */
   readonly isStale: boolean;
   readonly debounce: Debounce | undefined;
-  readonly startReports?: StartReports;
+  readonly reportAs?: string | undefined;
 }
 
 interface RenderedFile {
@@ -62,7 +62,8 @@ export async function renderFiles(client: Client, targets: readonly Target[], op
     options,
   );
   const known = new SourceCache(client, options);
-  options.startReports?.(known, () => healthOf(files, reloads));
+  if (options.reportAs !== undefined)
+    void keepReported(client, options.reportAs, known, () => healthOf(files, reloads));
   try {
     await Promise.race([reloads.failure, keepRendered(files, known, reloads, options)]);
   } catch (cause) {
@@ -74,13 +75,10 @@ export async function renderFiles(client: Client, targets: readonly Target[], op
 }
 
 function healthOf(files: readonly RenderedFile[], { health }: Reloads): Health {
-  const failures = files.flatMap(({ target, outcome }) => {
-    if (outcome.kind === "rendered" || outcome.kind === "loading") return [];
-    const cause = outcome.kind === "missing" ? "a key is missing" : outcome.cause;
-    return `${target.output}: ${cause} (${target.input}, line ${outcome.line})`;
-  });
-  const isLoading = files.some(({ outcome }) => outcome.kind === "loading");
-  return { failures: [...failures, ...health.failures], isStarting: isLoading || health.isStarting };
+  for (const { target, outcome } of files)
+    if ("cause" in outcome)
+      return { ...health, failure: `${target.output}: ${outcome.cause} (${target.input}, line ${outcome.line})` };
+  return { ...health, isStarting: health.isStarting || files.some(({ outcome }) => outcome.kind === "loading") };
 }
 
 /** Returns only with `isOnce`. @throws CommandFailed */
@@ -118,7 +116,7 @@ async function keepRendered(
 type Outcome =
   | { readonly kind: "rendered"; readonly bytes: Uint8Array }
   | { readonly kind: "loading" }
-  | { readonly kind: "missing"; readonly names: readonly string[]; readonly line: number }
+  | { readonly kind: "missing"; readonly names: readonly string[]; readonly cause: string; readonly line: number }
   | { readonly kind: "failed"; readonly error: Error; readonly cause: string; readonly line: number };
 
 /** Adds what it reads to `sources`. @throws CommandFailed for an error that no change of data can mend */
@@ -155,7 +153,8 @@ function render({ template, target }: RenderedFile, known: SourceCache, sources:
   if (failure !== undefined && sources.size === 0) throw failure.error;
   if (failure !== undefined) return failure;
   if (!isKnown) return { kind: "loading" };
-  return missing.length > 0 ? { kind: "missing", names: missing, line } : { kind: "rendered", bytes: toBytes(text) };
+  if (missing.length > 0) return { kind: "missing", names: missing, cause: "a key is missing", line };
+  return { kind: "rendered", bytes: toBytes(text) };
 }
 
 function parsed(input: string): Template {

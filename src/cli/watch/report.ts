@@ -4,7 +4,7 @@
 import { hostname } from "node:os";
 import { messageOf, printable } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
-import { CommandFailed, Denied, UsageError } from "../errors.ts";
+import { Denied, UsageError } from "../errors.ts";
 import { OwnInstance, type Report } from "../own-instance.ts";
 import { WaitLog } from "../terminal/wait-log.ts";
 import type { SourceCache } from "./source-cache.ts";
@@ -12,93 +12,66 @@ import type { SourceCache } from "./source-cache.ts";
 const POLL_MS = 1000;
 /** How often an unchanged status is sent. A critical one does not expire, but an agent may lose the instance. */
 const REPEAT_MS = { passing: 10_000, critical: 30_000 } as const;
-const FAILURES_SHOWN = 3;
 
 export interface Health {
-  /** Where the watch fails, with a fixed cause. An error's text or a command's output could quote a value. */
-  readonly failures: readonly string[];
+  /** Where the watch first fails, with a fixed cause. An error's text or a command's output could quote a value. */
+  readonly failure: string | undefined;
   /** Whether a command has yet to end for the first time. Until then, the status from before a restart stays. */
   readonly isStarting: boolean;
 }
 
 /** The cause for which a command counts as failed, if it does. `code` is that of its last run. */
-export function commandFailures(isHung: boolean, code: number | undefined): readonly string[] {
-  if (isHung) return ["the command hangs"];
-  return code === undefined || code === 0 ? [] : [`the command exited with ${code}`];
+export function commandFailure(isHung: boolean, code = 0): string | undefined {
+  if (isHung) return "the command hangs";
+  return code === 0 ? undefined : `the command exited with ${code}`;
 }
-
-/** Starts the reports, if they are wanted. */
-export type StartReports = (known: SourceCache, health: () => Health) => void;
 
 /** Reports forever. Until the first report has succeeded, a denial or an application's name ends the watch. */
 export async function keepReported(
   client: Client,
   name: string,
   known: SourceCache,
-  health: () => Health,
+  look: () => Health,
 ): Promise<void> {
-  const reporter = new Reporter(client, name);
+  const host = hostname();
+  const options = { flag: "--report-as", name, tags: ["konsul-watch"], registersAtStart: true };
+  const instance = new OwnInstance(client, { ...options, ids: [host] });
   const log = new WaitLog();
-  for (; ; await Bun.sleep(POLL_MS)) {
+  let status: string | undefined;
+  let sentOutput: string | undefined;
+  let repeatAt = 0;
+  const send = async (report: Report): Promise<void> => {
+    const isSame = report.output === sentOutput;
+    if (isSame && performance.now() < repeatAt) return;
+    // After a request with an unknown outcome, the next look sends the status again.
+    repeatAt = 0;
+    await (isSame && report.status === "passing" ? instance.renew() : instance.report(report));
+    ({ status, output: sentOutput } = report);
+    repeatAt = performance.now() + REPEAT_MS[report.status];
+  };
+  for (let failingLooks = 0; ; await Bun.sleep(POLL_MS)) {
     try {
-      await reporter.update(health(), known.isCurrent);
+      status ??= await statusAtStart(instance, host);
+      const { failure, isStarting } = look();
+      failingLooks = failure === undefined ? 0 : failingLooks + 1;
+      // A failure counts at the second look, as a template may fail for a moment on data that is half updated.
+      if (failingLooks > 1) await send({ status: "critical", output: printable(`${host}: ${failure}`) });
+      const mayPass = failingLooks === 0 && known.isCurrent && (!isStarting || status === "passing");
+      if (mayPass) await send({ status: "passing", output: "" });
       log.reset();
     } catch (cause) {
-      if (!(cause instanceof CommandFailed || cause instanceof UsageError)) throw cause;
       const message = `Cannot report as ${name}: ${messageOf(cause)}`;
-      if (!reporter.hasReported && cause instanceof UsageError) return known.end(cause);
-      if (!reporter.hasReported && cause instanceof Denied) return known.end(new Denied(message));
+      if (cause instanceof UsageError) return known.end(cause);
+      if (cause instanceof Denied && sentOutput === undefined) return known.end(new Denied(message));
       log.add(`${message}. Retrying`);
     }
   }
 }
 
-class Reporter {
-  readonly #host = hostname();
-  readonly #instance: OwnInstance;
-  /** Whether the instance's own check passed at the start. Undefined: it has not been read yet. */
-  #wasPassing: boolean | undefined;
-  #sent: Report | undefined;
-  #repeatAt = 0;
-  #hadFailures = false;
-
-  constructor(client: Client, name: string) {
-    const options = { flag: "--report-as", name, tags: ["konsul-watch"], registersAtStart: true };
-    this.#instance = new OwnInstance(client, { ...options, ids: [this.#host] });
-  }
-
-  get hasReported(): boolean {
-    return this.#sent !== undefined;
-  }
-
-  async update({ failures, isStarting }: Health, isCurrent: boolean): Promise<void> {
-    if (this.#wasPassing === undefined) return this.#start();
-    // A failure counts at the second look, as a template may fail for a moment on data that is half updated.
-    const isConfirmed = this.#hadFailures;
-    this.#hadFailures = failures.length > 0;
-    const output = printable(`${this.#host}: ${failures.slice(0, FAILURES_SHOWN).join("; ")}`);
-    if (failures.length > 0 && isConfirmed) await this.#send({ status: "critical", output });
-    const mayPass = !isStarting || (this.#sent === undefined ? this.#wasPassing : this.#sent.status === "passing");
-    if (failures.length === 0 && isCurrent && mayPass) await this.#send({ status: "passing", output: "" });
-  }
-
-  /** A missing instance is registered at once, so that it expires if the watch never gets its data. */
-  async #start(): Promise<void> {
-    // If another service of the same client agent has this ID, the catalog lists the instance as `ID@SERVICE`.
-    const own = (await this.#instance.readAll()).find(({ id }) => id.split("@")[0] === this.#host);
-    if (own === undefined) await this.#instance.register();
-    this.#wasPassing = own === undefined || own.checks[0]?.status === "passing";
-  }
-
-  async #send(report: Report): Promise<void> {
-    const at = performance.now();
-    const isSame = this.#sent?.output === report.output;
-    if (isSame && at < this.#repeatAt) return;
-    // After a request with an unknown outcome, the next look sends the status again.
-    this.#repeatAt = 0;
-    if (isSame && report.status === "passing") await this.#instance.renew();
-    else await this.#instance.report(report);
-    this.#sent = report;
-    this.#repeatAt = at + REPEAT_MS[report.status];
-  }
+/** A missing instance is registered at once, so that it expires if the watch never gets its data. */
+async function statusAtStart(instance: OwnInstance, host: string): Promise<string> {
+  // If another service of the same client agent has this ID, the catalog lists the instance as `ID@SERVICE`.
+  const own = (await instance.readAll()).find(({ id }) => id.split("@")[0] === host);
+  if (own === undefined) await instance.register();
+  return own?.checks[0]?.status ?? "passing";
 }

@@ -6,7 +6,7 @@ import { readInheritance } from "../processes/inheritance.ts";
 import { say } from "../terminal/messages.ts";
 import { write } from "../terminal/standard-output.ts";
 import { renderFiles, targetOf, type WatchOptions } from "./render-files.ts";
-import { commandFailures, keepReported, type StartReports } from "./report.ts";
+import { commandFailure, keepReported, type Health } from "./report.ts";
 import { commandRunner, retryPauseMs } from "./run-on-change.ts";
 import { SourceCache, type Debounce } from "./source-cache.ts";
 import { nameOf, type Source, type State } from "./source.ts";
@@ -39,11 +39,8 @@ export async function watch(args: ParsedArgs): Promise<number> {
   const run = commandRunner(timeoutMs, inheritance);
   const isOnce = args.has("once");
   const hungMs = isOnce || timeoutMs !== undefined ? undefined : HUNG_MS;
-  const startReports: StartReports = (known, health) => {
-    if (reportAs !== undefined) void keepReported(client, reportAs, known, health);
-  };
-  const options = { isOnce, isStale: args.has("stale"), debounce, run, hungMs, startReports };
-  if (source !== undefined) return watchSource(client, source, args.positionals, options);
+  const options = { isOnce, isStale: args.has("stale"), debounce, run, hungMs, reportAs };
+  if (source !== undefined) return watchSource(args, client, source, options);
   if (args.positionals.length > 0)
     throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
   return renderFiles(client, templates.map(targetOf), options);
@@ -88,23 +85,18 @@ function sourcesOf(args: ParsedArgs): readonly Source[] {
  * Changes are coalesced while the command runs, and it next gets the newest state. A failed command is retried with the
  * same state.
  */
-async function watchSource(
-  client: Client,
-  source: Source,
-  command: readonly string[],
-  options: WatchOptions,
-): Promise<number> {
+async function watchSource(args: ParsedArgs, client: Client, source: Source, options: WatchOptions): Promise<number> {
   const known = new SourceCache(client, options);
-  const watched = known.get(source);
   let seen: State | undefined;
   let code: number | undefined;
   let hungAt = Infinity;
-  options.startReports?.(known, () => ({
-    failures: seen?.exists === false ? ["the key is missing"] : commandFailures(performance.now() > hungAt, code),
+  const look = (): Health => ({
+    failure: seen?.exists === false ? "the key is missing" : commandFailure(performance.now() > hungAt, code),
     isStarting: code === undefined,
-  }));
+  });
+  if (options.reportAs !== undefined) void keepReported(client, options.reportAs, known, look);
   for (let failures = 0; ;) {
-    const { state } = watched;
+    const { state } = known.get(source);
     if (state instanceof Error) throw state;
     const isNew = state !== seen;
     seen = state;
@@ -114,7 +106,8 @@ async function watchSource(
       failures = 0;
     } else if (state?.exists === true && (isNew || failures > 0)) {
       hungAt = performance.now() + (options.hungMs ?? Infinity);
-      code = command.length === 0 ? await print(state.bytes) : await options.run(command, state.bytes);
+      code =
+        args.positionals.length === 0 ? await print(state.bytes) : await options.run(args.positionals, state.bytes);
       hungAt = Infinity;
       if (options.isOnce) return code;
       failures = code === 0 ? 0 : failures + 1;
