@@ -70,6 +70,7 @@ const TIMEOUTS = [
   "test/e2e/default-reads.test.ts",
   "test/e2e/first-write.test.ts",
   "test/e2e/lock-failover.test.ts",
+  "test/e2e/long-running",
   "test/e2e/machines",
   "test/e2e/network-faults",
   "test/e2e/sabotage",
