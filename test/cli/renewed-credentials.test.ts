@@ -208,6 +208,13 @@ describe.each(Object.entries(CLIENTS))("%s", (_, clientOf) => {
     writeFileSync(`${file}.ca`, ca.cert);
     const send = clientOf(flags);
     expect(await send()).toContain("probably rejects");
+    // A closed connection does not tell whether a write has arrived, so it is not repeated with the new files.
+    const writer = clientOf(flags);
+    writeFileSync(file, own.cert);
+    writeFileSync(`${file}.key`, own.key);
+    expect([await writer("PUT"), server.sent]).toEqual([expect.stringContaining("may or may not"), []]);
+    expect(await writer("PUT")).toBe("served");
+    writeFileSync(`${file}.key`, expired.key);
     writeFileSync(file, renewed.cert);
     expect(await send()).toContain("does not belong");
     // Only the runtime notices that this key is cut.

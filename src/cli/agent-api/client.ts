@@ -86,7 +86,7 @@ export class Client {
     return new Client({ ...this.#connection, datacenter, token }, this.#logins);
   }
 
-  /** By default a token is replaced only if it is invalid. */
+  /** Lets a denial replace the token too, and not only a rejection as invalid. */
   replaceTokenWhenDenied(): void {
     if (this.#token !== undefined) this.#token.isReplacedWhenDenied = true;
   }

@@ -12,7 +12,7 @@ import { RenewedToken } from "./renewed-token.ts";
 export interface Connection {
   /** Tried in this order until one responds. */
   readonly addresses: readonly string[];
-  /** Undefined: no flag or variable gives one. */
+  /** The token of a flag or a variable. Without one, a saved login applies. */
   readonly token: RenewedToken | undefined;
   /** Undefined: the agent's own. */
   readonly datacenter: string | undefined;

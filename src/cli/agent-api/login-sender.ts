@@ -35,7 +35,7 @@ export class LoginSender {
     this.token = new RenewedToken({ name: file, read, onEnded: () => this.#warn() });
   }
 
-  /** Undefined: no login is saved for these addresses. */
+  /** Creates the sender for these addresses. Returns undefined if no login is saved for them. */
   static at(addresses: readonly string[], fetch: Fetch): LoginSender | undefined {
     const file = loginsFile();
     const logins = readLogins();

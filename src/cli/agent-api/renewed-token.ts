@@ -86,7 +86,7 @@ export class RenewedToken implements Credentials {
     say.info(`Using the new token in ${this.#origin.name}, as the previous one ${why}`);
   }
 
-  /** Undefined: the file cannot be used. */
+  /** Returns the token in the file, or undefined if the file cannot be used. */
   #reread(): string | undefined {
     try {
       const found = this.#origin.read();
