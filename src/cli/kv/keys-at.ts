@@ -2,6 +2,8 @@
 import { toFields, type Fields } from "../../bulk/index.ts";
 import { asDeclared, keyPages, type ChangePage } from "../../client/index.ts";
 import { failure, withCommandErrors, type Client } from "../agent-api/client.ts";
+import { toRecord } from "../agent-api/json-record.ts";
+import { CommandFailed } from "../errors.ts";
 import { pathOf } from "./keys.ts";
 import { readChanges } from "./read-changes.ts";
 import { isReadInPart, readableKey, readableNames } from "./readable-keys.ts";
@@ -9,6 +11,21 @@ import { isReadInPart, readableKey, readableNames } from "./readable-keys.ts";
 interface PageAt {
   readonly index: number;
   readonly entries: readonly Fields[];
+}
+
+/**
+ * Servers before 2.2.0 list a past key without its TTL or lease, so it would seem permanent. Few tokens may read a
+ * server's release, but any token is told that `words`, a parameter of 2.2.0, is unknown. @throws CommandFailed
+ */
+export async function requirePastLeases(client: Client): Promise<void> {
+  // Without `text`, no release runs the search.
+  const response = await client.request("GET", "/find?readable=true&words=true");
+  const { field } = toRecord(response.bytes);
+  if (field === "text") return;
+  if (field !== "words") throw failure(response);
+  throw new CommandFailed(
+    "Nothing was changed, as servers before 2.2.0 do not show which past keys had a TTL or lease. Upgrade them, or leave out --source-at",
+  );
 }
 
 /** `at`: a point in the past; undefined: now. Yields at least one page. @throws CommandFailed */

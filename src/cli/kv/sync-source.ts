@@ -9,7 +9,7 @@ import { say } from "../terminal/messages.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { keysText, type Skipped } from "./bulk-change.ts";
 import { directoryPrefix, exclusionOf, EXCLUDED, holdOf, type PathTest } from "./file-keys.ts";
-import { keysAt, readableKeysAt } from "./keys-at.ts";
+import { keysAt, readableKeysAt, requirePastLeases } from "./keys-at.ts";
 import { directoryNames, readDirectory, type Directory } from "./read-directory.ts";
 import { isReadInPart } from "./readable-keys.ts";
 import { valueFields } from "./sync-differences.ts";
@@ -80,6 +80,7 @@ async function readPrefix(
   { name: prefix, isExcluded }: Omit<SyncSource, "read">,
   at: TimeFlag | undefined,
 ): Promise<SourceContent> {
+  if (at !== undefined) await requirePastLeases(client);
   const isPartial = args.has("exclude") && (await isReadInPart(client, prefix));
   const partial = printable(`This token cannot read all keys under "${prefix}"`);
   if (isPartial && args.has("prune"))
