@@ -55,6 +55,13 @@ test("every server and client agent reports the findings of all servers, and the
   ]);
 });
 
+test("the status warns of an asterisk in history.exclude", async () => {
+  const agent = await startAgent({ "history.exclude": ["vault/*"] });
+  expect((await agent.call("GET /cluster/status")).body.security).toMatchObject([
+    { code: "literal_asterisk", setting: "history.exclude", message: expect.stringContaining('"vault/*"') },
+  ]);
+});
+
 test("servers whose schemes or ACL settings differ are reported on both sides", async () => {
   const { leader, peers, token } = await startCluster({ "acl.enabled": true }, 1);
   const odd = await join(peers, { ...(await tlsSettings(temporaryFolder())), "acl.enabled": false });
