@@ -40,6 +40,14 @@ test("keys of another datacenter are exported to files, and synced from them", a
   ]);
 });
 
+test("a past state of another datacenter is promoted there", async () => {
+  const index = (await west.call("PUT /kv/staging/port", "80")).body.modify_index;
+  await west.call("PUT /kv/staging/port", "81");
+  const line = `kv sync --from-keys staging prod --source-at ${index} --yes --datacenter west`;
+  expect(await konsul(line)).toMatchObject({ code: 0 });
+  expect((await west.call("GET /kv/prod/port?raw")).text).toBe("80");
+});
+
 test("a name without a link, an empty one, and a command about the agent are rejected", async () => {
   for (const line of ["kv get app/site", "watch --template in:out --once"])
     expect(await konsul(`${line} --datacenter north`)).toMatchObject({
