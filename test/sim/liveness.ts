@@ -94,7 +94,7 @@ function backlogMs({ hosts, options, oracle }: World): number {
 }
 
 /** Time to send every other server the largest snapshot, chunk by chunk, and only a few at once. */
-function snapshotsMs({ hosts, options: { network, disk, raftLimits } }: World): number {
+export function snapshotsMs({ hosts, options: { network, disk, raftLimits } }: World): number {
   const bytes = Math.max(0, ...hosts.flatMap(({ snapshots }) => snapshots.list().map(({ sizeBytes }) => sizeBytes)));
   const chunkMs = network.chunkMs + 2 * network.latencyMsMax + disk.readMs;
   return Math.ceil(

@@ -1,6 +1,6 @@
 import { intactHosts, isQuorum } from "./faults/budget.ts";
 import type { Host } from "./host.ts";
-import { endFaults, probe, servingMsMax, standing, waitUntil } from "./liveness.ts";
+import { endFaults, probe, servingMsMax, snapshotsMs, standing, waitUntil } from "./liveness.ts";
 import type { World } from "./world.ts";
 
 /** Ends the faults for one smallest quorum of intact servers only. It must acknowledge a write without the others. */
@@ -31,7 +31,8 @@ export function checkQuorumServes(world: World): void {
     () => isWaiting,
     () => void (isServed = true),
   );
-  const bound = servingMsMax(world);
+  // The smallest quorum needs each of its members, also one that must first get a snapshot.
+  const bound = servingMsMax(world) + snapshotsMs(world);
   if (waitUntil(world, bound, isOver) === undefined) {
     const names = quorum.map(({ key }) => key).join(", ");
     world.fail("a quorum serves", `${names} acknowledge no write within ${bound} ms: ${standing(world)}`);
