@@ -1,6 +1,8 @@
 import type { Release } from "./releases.ts";
 
 const AS_CONSUL = "scripts that are written for Consul read this text, and it is Consul's now";
+const UNMARKED_LAST_RUN =
+  "a mirror left out an application's own `last-run` key: only one that a lock marks is a record";
 const FORWARDED = [
   /^follower (?:PUT|DELETE) \/kv\/c\/a\S*?(?:: status was 307, is 200|: header location was \*, is null|\.(?:error|request_id|leader): is missing)$/,
   "`curl -f` took the redirect for a stored write: a follower forwards, unless `follower_writes` is `redirect`",
@@ -92,7 +94,13 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "1.0.0": [],
   "2.0.0": [],
   "2.1.0": [],
-  "2.2.0": [],
+  "2.2.0": [
+    [/^2\.2\.0: konsul kv mirror app\/ .* --json\.(?:mirrored|created): was =1, is 2$/, UNMARKED_LAST_RUN],
+    [
+      /^2\.2\.0: konsul kv export app\/: printed "(.*\n)(.*\n)", prints "\1\{"key":"app\/job\/last-run",.*\n\2"$/,
+      UNMARKED_LAST_RUN,
+    ],
+  ],
 };
 
 /** The differences without a listed correction. */
