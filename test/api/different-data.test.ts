@@ -72,7 +72,9 @@ test("a follower that differs exits, and the status is critical until it is repl
   plant(wrong);
   await write(leader);
   const reason = await untilExit(wrong);
-  expect(reason).toMatch(/At log index \d+, the data of this server, node-\d.* differs from .*Diverged histories/);
+  expect(reason).toMatch(
+    /At log index \d+, the data of this server, node-\d.* differs from .*"Servers with different data"/,
+  );
   const mark = readFileSync(join(folder, String(nodes.indexOf(wrong)), "raft", "diverged"), "utf8");
   expect(reason).toStartWith(mark.trim());
   expect(await wrong.again().catch(String)).toContain("marked as diverged");

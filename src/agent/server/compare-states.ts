@@ -1,4 +1,4 @@
-import { notReady, withReleases, type ServerContext } from "../../app/index.ts";
+import { DIFFERENCE_RUNBOOK, notReady, withReleases, type ServerContext } from "../../app/index.ts";
 import { STATE_METHOD, StateComparison, type ServerLinks } from "../../cluster/index.ts";
 import { HASH_VERSION } from "../../fsm/index.ts";
 import type { ApplicationParts } from "./server-context.ts";
@@ -29,7 +29,8 @@ export function compareStates(
       const status = node.status();
       node.haltDiverged(
         `At log index ${index}, the data of this server, ${withReleases(status, [status.self])}, differs from that of ` +
-          `${withReleases(status, majority)}. Its responses may have been wrong. Nothing was changed`,
+          `${withReleases(status, majority)}. Its responses may have been wrong. Nothing was changed. ` +
+          `Keep all data directories, and follow ${DIFFERENCE_RUNBOOK}`,
       );
     },
     onSettled,

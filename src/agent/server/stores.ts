@@ -15,7 +15,7 @@ import {
 } from "../../storage/index.ts";
 import { restoresOnBootstrap } from "../identity.ts";
 import { beganWithRestore, isBlankCluster, moveLogAside } from "./membership/blank-cluster.ts";
-import { DIVERGED_ADVICE, ROLLED_BACK } from "./membership/directory-marks.ts";
+import { ROLLED_BACK } from "./membership/directory-marks.ts";
 
 const SECOND_CLUSTER = "This node bootstrapped a second cluster: move its data directory away, and start it again";
 
@@ -93,8 +93,7 @@ export function untrustedDataFailure(dataDir: string, reason: string): StoresFai
 /** A diverged node does not resync: its side of the history may be the one to keep. */
 function markedFailure(dataDir: string, { kind, reason }: FolderMark): StoresFailure {
   if (kind === "rolled-back") return untrustedDataFailure(dataDir, ROLLED_BACK);
-  const why = reason === "" ? "" : `${reason}. `;
-  const message = `Cannot start with the data in ${dataDir}, which is marked as diverged. ${why}${DIVERGED_ADVICE}`;
+  const message = `Cannot start with the data in ${dataDir}, which is marked as diverged (see docs/reference/recovery.md). ${reason}`;
   return { message, distrust: undefined };
 }
 

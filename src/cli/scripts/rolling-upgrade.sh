@@ -250,7 +250,7 @@ for at in "${order[@]}"; do
   [ -z "$reason" ] || [ -z "$(difference)" ] || reason=$differs
   # No rollback here: it repairs no data, and the new release may be the one that is right.
   [ "$reason" != "$differs" ] ||
-    stop "$id: $reason. Nothing was rolled back, and the servers after it are unchanged. Follow \"Diverged histories\" in docs/reference/recovery.md"
+    stop "$id: $reason. Nothing was rolled back, and the servers after it are unchanged. Follow \"Servers with different data\" in docs/reference/recovery.md"
   # No rollback here: nothing was installed, and the rollback command might install something older than what runs.
   [ "$reason" != "$unchanged" ] || stop "$id: $reason, although the command succeeded. The servers before it are done, and the others are unchanged. Fix the command"
   if [ -n "$reason" ]; then

@@ -12,8 +12,6 @@ export const ROLLED_BACK_ADVICE = `if the other servers have no quorum without t
 
 export const DIVERGED_RUNBOOK = '"Diverged histories" in docs/reference/recovery.md';
 
-export const DIVERGED_ADVICE = `Keep all data directories, and follow ${DIVERGED_RUNBOOK}`;
-
 type Marking = Pick<StartOptions, "config" | "isDev" | "logger">;
 
 /**

@@ -2,7 +2,7 @@ import { parseMemberKey } from "../../../base/index.ts";
 import { decodeCommand } from "../../../fsm/index.ts";
 import type { RaftNode } from "../../../node/index.ts";
 import type { Logger } from "../../../telemetry/index.ts";
-import { DIVERGED_ADVICE, ROLLED_BACK } from "../membership/directory-marks.ts";
+import { ROLLED_BACK } from "../membership/directory-marks.ts";
 
 export interface ConditionListeners {
   readonly halted: (reason: string) => void;
@@ -32,8 +32,7 @@ export function logNode(node: RaftNode, logger: Logger, listeners: ConditionList
         logger.error("This node has stopped serving, because its disk lost or corrupted synced data", { reason });
         listeners.untrusted(reason);
       }
-      if (condition.kind === "halted")
-        listeners.halted(condition.isDiverged === true ? `${condition.reason}. ${DIVERGED_ADVICE}` : condition.reason);
+      if (condition.kind === "halted") listeners.halted(condition.reason);
     },
     onObservation: (observation) => {
       if (observation.kind === "distrusted" && observation.reason === "rolled-back") {
