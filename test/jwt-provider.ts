@@ -22,7 +22,7 @@ const running = new Set<() => Promise<void>>();
 afterTests(stopJwtProviders);
 
 export function createKey(alg = "RS256", kid: string = crypto.randomUUID()): SigningKey {
-  if (alg === "EdDSA") return { alg, kid, ...generateKeyPairSync("ed25519") };
+  if (alg.startsWith("Ed")) return { alg, kid, ...generateKeyPairSync("ed25519") };
   if (alg in CURVES) return { alg, kid, ...generateKeyPairSync("ec", { namedCurve: CURVES[alg] }) };
   return { alg, kid, ...generateKeyPairSync("rsa", { modulusLength: 2048 }) };
 }
@@ -44,7 +44,7 @@ export function signJwt({ alg, kid, privateKey }: SigningKey, claims: unknown, h
   const signed = `${encodePart({ alg, kid, typ: "JWT", ...header })}.${encodePart(claims)}`;
   const padding = { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: constants.RSA_PSS_SALTLEN_DIGEST };
   const options = { key: privateKey, dsaEncoding: "ieee-p1363", ...(alg.startsWith("PS") ? padding : {}) } as const;
-  const signature = signBytes(alg === "EdDSA" ? null : `sha${alg.slice(2)}`, Buffer.from(signed), options);
+  const signature = signBytes(alg.startsWith("Ed") ? null : `sha${alg.slice(2)}`, Buffer.from(signed), options);
   return `${signed}.${signature.toString("base64url")}`;
 }
 

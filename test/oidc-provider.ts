@@ -28,6 +28,8 @@ export interface ProviderOptions {
   isPublicClient?: boolean;
   /** Rejects a client secret in the body of a request. */
   needsBasicAuthentication?: boolean;
+  /** Its discovery does not say how a client authenticates. */
+  listsNoAuthentication?: boolean;
   /** HTTPS, with a certificate of a private CA. */
   hasTls?: boolean;
   accounts?: Record<string, Record<string, unknown>>;
@@ -81,6 +83,7 @@ export async function startProvider(options: ProviderOptions = {}) {
     await next();
     // Its pages load a font from the internet.
     if (typeof context.body === "string") context.body = context.body.replaceAll(/@import url\([^)]*\);/g, "");
+    if (options.listsNoAuthentication) delete context.body?.token_endpoint_auth_methods_supported;
     await running.onResponse?.(context);
   });
   server.on("request", provider.callback());

@@ -16,6 +16,8 @@ export type LoginCall = Pick<RequestContext, "request" | "caller" | "origin" | "
 const RESULTS: Partial<Record<ErrorCode, string>> = {
   unauthenticated: "invalid_token",
   too_large: "invalid_token",
+  // `error` raises an alert, which a caller's mistake must not.
+  bad_request: "invalid_token",
   permission_denied: "no_binding",
   provider_unavailable: "provider_unavailable",
   rate_limited: "rate_limited",

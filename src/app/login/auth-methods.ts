@@ -11,6 +11,7 @@ import { AUTH_METHOD_TYPES, storedConfig, type AuthMethodType, type Casing } fro
 import { configOf, readConfig } from "./config.ts";
 import { METHOD_NAME, untilCurrent } from "./method.ts";
 import { quoted } from "./refusals.ts";
+import { reviewerEndOf } from "./reviewer-token.ts";
 import { openRuleProblem } from "./rule-warning.ts";
 
 export interface AuthMethodInput {
@@ -43,8 +44,10 @@ export async function putAuthMethod(
     throw badRequest(inCasing("Name", casing), 'must be 1 to 128 letters, digits, "_" or "-"');
   await untilCurrent(context);
   const { acl } = context.replica.fsm;
-  const config = configOf(commandFor(input, acl.authMethod(name)));
-  await checkProvider(config, casing);
+  const first = commandFor(input, acl.authMethod(name));
+  // `konsul migrate` uses Consul's API, and must copy a method as it is.
+  if (casing === "native") rejectExpiredReviewer(first, acl.authMethod(name), context.clock.wall());
+  await checkProvider(configOf(first), casing);
   const result = await editAcl(
     context,
     (look) => {
@@ -66,6 +69,18 @@ export async function putAuthMethod(
   const row = acl.authMethod(name);
   if (row === undefined || row.modifyIndex < result.modifyIndex) throw notShown(name);
   return row;
+}
+
+/** A method whose stored token has expired may still be changed in other ways. @throws ApiError */
+function rejectExpiredReviewer(
+  method: { readonly config: string },
+  before: AclAuthMethodRow | undefined,
+  now: number,
+): void {
+  const at = reviewerEndOf(method)?.at ?? Infinity;
+  if (at > now || (before !== undefined && configOf(before).ServiceAccountJWT === configOf(method).ServiceAccountJWT))
+    return;
+  throw badRequest("service_account_jwt", `expired at ${new Date(at).toISOString()}, so nobody could log in`);
 }
 
 function brokenRule(id: string, why: string): ApiError {

@@ -11,6 +11,8 @@ import {
   type ConfigField,
   type MethodConfig,
 } from "./config-fields.ts";
+import { withoutSlash } from "./discovery.ts";
+import { apiServerOf } from "./kubernetes.ts";
 import { quoted } from "./refusals.ts";
 
 type Stored = Readonly<Record<string, unknown>>;
@@ -32,7 +34,7 @@ interface Reading {
 
 /**
  * Checks the names and types of a client's fields, and returns the JSON to store. A secret that is missing or hidden
- * keeps its previous value. @throws ApiError
+ * keeps its previous value, unless it would then go to another provider. @throws ApiError
  */
 export function readConfig(given: unknown, reading: Reading): string {
   const { type, casing, previous } = reading;
@@ -59,9 +61,22 @@ export function readConfig(given: unknown, reading: Reading): string {
     const { name } = field;
     if (stored[name] === HIDDEN_SECRET && previous[name] === undefined)
       throw badRequest(nameOf(field, casing), `is the placeholder ${HIDDEN_SECRET}, but no secret is stored`);
-    if (stored[name] === HIDDEN_SECRET || stored[name] === undefined) stored[name] = previous[name];
+    if (stored[name] !== HIDDEN_SECRET && stored[name] !== undefined) continue;
+    if (!isEmpty(previous[name] ?? "") && providerOf(stored) !== providerOf(previous))
+      throw badRequest(
+        nameOf(field, casing),
+        'is stored for another provider: give that of the new one, or "" for none',
+      );
+    stored[name] = previous[name];
   }
   return JSON.stringify(stored);
+}
+
+/** The URL to which a configuration sends its secret, however it is spelled. */
+function providerOf(stored: Stored): string {
+  const config = configOf({ config: JSON.stringify(stored) });
+  const url = config.Host === "" ? config.OIDCDiscoveryURL : apiServerOf(config);
+  return withoutSlash(URL.parse(url)?.href ?? url);
 }
 
 /** The values of a stored configuration, without the white space and byte order marks that files add. */

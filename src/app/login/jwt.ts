@@ -5,7 +5,8 @@ import { invalidToken } from "./refusals.ts";
 export type Claims = Readonly<Record<string, unknown>>;
 
 /** Asymmetric ones only: with HS256, anybody could sign with the public key as the secret. */
-export const ALGORITHMS: readonly string[] = "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA".split(" ");
+export const ALGORITHMS: readonly string[] =
+  "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519".split(" ");
 
 const JWT_BYTES_MAX = 32 * 1024;
 const COMPACT = /^([\w-]+)\.([\w-]+)\.[\w-]*$/;

@@ -1,4 +1,4 @@
-import { pause, type Clock } from "../../base/index.ts";
+import { inTime, pause, type Clock } from "../../base/index.ts";
 import type { SigningKeys } from "./signing-keys.ts";
 
 /** A key that the provider has revoked is accepted for so long. */
@@ -7,6 +7,8 @@ const FRESH_MS = 5 * 60_000;
 const OUTAGE_MS = 60 * 60_000;
 /** However many logins have an unknown key, the provider gets one fetch in this time. */
 const FETCH_INTERVAL_MS = 1000;
+/** A login waits so long for newer keys, while the old ones are usable. The fetch may take as long as a client waits. */
+const REFRESH_WAIT_MS = 2000;
 
 export interface CachedKeys extends SigningKeys {
   /** When their fetch began, by the monotonic clock. */
@@ -42,8 +44,7 @@ export class KeyCache {
     if (last === undefined || ageMs >= OUTAGE_MS) return this.refresh();
     if (ageMs < FRESH_MS) return last;
     const refreshed = this.refresh().catch(() => last);
-    // Only the first logins of an outage wait for the timeout.
-    return this.#isFailing ? last : refreshed;
+    return this.#isFailing ? last : inTime(this.#clock, this.#clock.now() + REFRESH_WAIT_MS, refreshed, last);
   }
 
   /** Joins the fetch in progress, or waits for the next one. @throws ApiError */

@@ -190,7 +190,11 @@ describe("the provider", () => {
     expect((await (await setUp({ isPublicClient: true })).logIn()).status).toBe(200);
     const { provider, logIn } = await setUp({ needsBasicAuthentication: true });
     expect((await logIn()).status).toBe(200);
-    expect(provider.requests.filter((request) => request === "POST /token")).toHaveLength(2);
+    // Its discovery lists only that way.
+    expect(provider.requests.filter((request) => request === "POST /token")).toHaveLength(1);
+    const unlisted = await setUp({ needsBasicAuthentication: true, listsNoAuthentication: true });
+    expect((await unlisted.logIn()).status).toBe(200);
+    expect(unlisted.provider.requests.filter((request) => request === "POST /token")).toHaveLength(2);
     expectRefused(
       await (await setUp({}, { OIDCClientSecret: "wrong" })).logIn(),
       409,

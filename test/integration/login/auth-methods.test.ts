@@ -159,3 +159,36 @@ test("the type of a method is immutable, and its deletion takes its rules and to
   expect([server.acl.token(accessor), server.acl.bindingRules()]).toEqual([undefined, []]);
   expect(await outcomeOf(server.login(jwt))).toBe("not_found: There is no auth method m");
 });
+
+test.each(CONFIG_FIELDS.filter(({ isSecret }) => isSecret))(
+  "the stored $name never goes to another provider",
+  async ({ name, types }) => {
+    const [first, second] = await Promise.all([startJwtProvider(), startJwtProvider()]);
+    const isOidc = types.includes("oidc");
+    const at = (url) => (isOidc ? { ...OIDC, OIDCDiscoveryURL: url } : { Host: url });
+    const server = createServer();
+    const put = async (config) => outcomeOf(server.putMethod(config, isOidc ? AS_OIDC : { type: "kubernetes" }));
+    const stored = () => JSON.parse(server.acl.authMethod("m").config)[name];
+    expect(await put({ ...at(first.url), [name]: REVIEWER })).toBe("ok");
+    for (const secret of [{}, { [name]: HIDDEN_SECRET }]) {
+      expect(await put({ ...at(second.url), ...secret })).toStartWith(
+        `bad_request: ${name} is stored for another provider`,
+      );
+      expect([await put({ ...at(`${first.url}/`), ...secret }), stored()]).toEqual(["ok", REVIEWER]);
+    }
+    const next = isOidc ? "" : signJwt(KEY, { sub: "next" });
+    expect([await put({ ...at(second.url), [name]: next }), stored()]).toEqual(["ok", next]);
+    expect(await put(at(first.url))).toStartWith(isOidc ? "ok" : "bad_request");
+  },
+);
+
+test("an expired token for Kubernetes is rejected if it is new, but not in the API that migrations use", async () => {
+  const server = createServer();
+  const expired = (sub) => ({ ...KUBERNETES, ServiceAccountJWT: signJwt(KEY, { sub, exp: 1 }) });
+  const put = async (config, casing) => outcomeOf(server.putMethod(config, { type: "kubernetes", casing }));
+  const first = expired("first");
+  expect(await put(first, "native")).toStartWith("bad_request: service_account_jwt expired at 1970");
+  expect(await put(first, "consul")).toBe("ok");
+  expect([await put(first, "native"), await put({ Host: first.Host }, "native")]).toEqual(["ok", "ok"]);
+  expect(await put(expired("second"), "native")).toStartWith("bad_request");
+});

@@ -64,7 +64,7 @@ test.each(Object.keys(SOURCES))(
 test("every supported algorithm works with a JWKS and with a static key", async () => {
   const provider = await startJwtProvider();
   const rsa = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"].map((alg) => ({ ...provider.keys[0], alg }));
-  provider.keys = [...rsa, ...["ES256", "ES384", "ES512", "EdDSA"].map((alg) => createKey(alg))];
+  provider.keys = [...rsa, ...["ES256", "ES384", "ES512", "EdDSA", "Ed25519"].map((alg) => createKey(alg))];
   for (const source of [{ JWKSURL: provider.jwksUrl }, { JWTValidationPubKeys: provider.keys.map(pemOf) }]) {
     const server = createServer();
     await server.admitAll({ ...source, JWTSupportedAlgs: provider.keys.map(({ alg }) => alg) });
@@ -186,6 +186,22 @@ test("logins with unknown keys share one fetch a second, and do not delay others
   release.resolve(undefined);
   for (const outcome of await Promise.all(flood)) expect(outcome).toContain("does not publish");
   expect(provider.requests).toHaveLength(2);
+});
+
+test("a login waits two seconds for a silent provider, and then uses the cached keys", async () => {
+  const { provider, server, attempt } = await setUp();
+  await attempt();
+  provider.intercept = async () => new Promise(() => undefined);
+  server.clock.advance(6 * MINUTE);
+  const count = provider.requests.length;
+  const login = attempt();
+  await until("the keys are requested", () => provider.requests.length > count);
+  server.clock.advance(2000);
+  expect(await login).toBe("ok");
+  // The fetch still runs, so this login joins it.
+  const second = attempt();
+  await until("it has its result", () => (server.clock.advance(2000), Bun.peek.status(second) !== "pending"));
+  expect(provider.requests).toHaveLength(count + 1);
 });
 
 test("the last keys last through an outage for an hour, and not beyond a change of the method", async () => {

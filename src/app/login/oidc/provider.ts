@@ -96,10 +96,13 @@ export class Provider {
     return new URL(this.document.issuer).protocol === "http:";
   }
 
-  /** A client is registered for one of two ways, and discovery does not say for which. Consul tries both, too. */
+  /** A client is registered for one of two ways, and discovery says only which ones exist. Consul tries both, too. */
   #authentications(): readonly oidc.ClientAuth[] {
     const secret = this.method.config.OIDCClientSecret;
-    return secret === "" ? [oidc.None()] : [oidc.ClientSecretPost(secret), oidc.ClientSecretBasic(secret)];
+    if (secret === "") return [oidc.None()];
+    const ways = [oidc.ClientSecretPost(secret), oidc.ClientSecretBasic(secret)];
+    const listed: unknown = this.document["token_endpoint_auth_methods_supported"];
+    return Array.isArray(listed) && !listed.includes("client_secret_post") ? ways.toReversed() : ways;
   }
 }
 
