@@ -9,6 +9,7 @@ import { consulCommands } from "./docs/consul.ts";
 import { errorsReference } from "./docs/errors.ts";
 import { helmValuesReference } from "./docs/helm-values.ts";
 import { metricsReference } from "./docs/metrics.ts";
+import { problemsReference } from "./docs/problems.ts";
 import { modesReference, routesReference } from "./docs/routes.ts";
 import { settingsReference } from "./docs/settings.ts";
 
@@ -23,7 +24,7 @@ export const GENERATED: Readonly<Record<string, readonly (() => string)[]>> = {
   "cli.md": [commandIndex, commonFlagsReference, commandsReference],
   "consul-compatibility.md": [consulCommands],
   "helm-values.md": [helmValuesReference],
-  "metrics.md": [metricsReference, alertsReference],
+  "metrics.md": [metricsReference, problemsReference, alertsReference],
   "settings.md": [settingsReference],
 };
 

@@ -42,33 +42,46 @@ tests:
       - alertname: KonsulNoLeader
         eval_time: 5m
         exp_alerts: []
-  - name: KonsulQuorumAtRisk fires
+  - name: KonsulQuorumAtRisk fires, also during an election
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: "2x20" }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x20" }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "3x20" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="b"}', values: "2x30" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: "3x30" }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: "2x18 0x10" }
+      - { series: 'konsul_raft_state{job="konsul",instance="a"}', values: "1x18 0x10" }
     alert_rule_test:
       - alertname: KonsulQuorumAtRisk
-        eval_time: 5m
+        eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
               action: "Restore the missing voter or add one. Do not upgrade or restart any server until then"
               summary: "konsul has no failure tolerance: losing another voter loses the quorum"
-  - name: KonsulQuorumAtRisk is silent
+  - name: KonsulQuorumAtRisk is silent if the leader is not scraped
     interval: 30s
     input_series:
-      # Of five voters one is away; the other cluster has always been one node.
-      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: "4x20" }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "3x20" }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "5x20" }
-      - { series: 'konsul_raft_healthy_voters{job="konsul-alone",instance="b"}', values: "1x20" }
-      - { series: 'konsul_raft_quorum_size{job="konsul-alone",instance="b"}', values: "1x20" }
-      - { series: 'konsul_raft_voters{job="konsul-alone",instance="b"}', values: "1x20" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="b"}', values: "2x30" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: "3x30" }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="b"}', values: "0x30" }
+      - { series: 'konsul_raft_state{job="konsul",instance="b"}', values: "0x30" }
     alert_rule_test:
       - alertname: KonsulQuorumAtRisk
-        eval_time: 5m
+        eval_time: 10m
+        exp_alerts: []
+  - name: KonsulQuorumAtRisk is silent with four of five voters, and with a single one
+    interval: 30s
+    input_series:
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: "4x30" }
+      - { series: 'konsul_raft_state{job="konsul",instance="a"}', values: "1x30" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "3x30" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "5x30" }
+      - { series: 'konsul_raft_healthy_voters{job="konsul-alone",instance="b"}', values: "1x30" }
+      - { series: 'konsul_raft_state{job="konsul-alone",instance="b"}', values: "1x30" }
+      - { series: 'konsul_raft_quorum_size{job="konsul-alone",instance="b"}', values: "1x30" }
+      - { series: 'konsul_raft_voters{job="konsul-alone",instance="b"}', values: "1x30" }
+    alert_rule_test:
+      - alertname: KonsulQuorumAtRisk
+        eval_time: 10m
         exp_alerts: []
   - name: KonsulStorageUntrusted fires
     interval: 30s
@@ -90,28 +103,26 @@ tests:
       - alertname: KonsulStorageUntrusted
         eval_time: 5m
         exp_alerts: []
-  - name: KonsulDataDiffers fires
+  - name: KonsulDataDiffers fires once, whoever reports it
     interval: 30s
     input_series:
-      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="different"}', values: "1x20" }
-      - { series: 'konsul_compared_servers{job="konsul",instance="b",result="different"}', values: "1x20" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="data_differs",level="critical",server=""}', values: "1x30" }
+      - { series: 'konsul_problems{job="konsul",instance="c",kind="data_differs",level="critical",server="b"}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulDataDiffers
-        eval_time: 1m
+        eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Stop any upgrade, and keep all data directories. konsul cluster status names the servers. Compare both sides and replace the wrong servers: see Diverged histories in docs/reference/recovery.md"
+              action: "Stop any upgrade, and keep all data directories. konsul cluster status names the servers. Compare both sides and replace the wrong servers: see Servers with different data in docs/reference/recovery.md"
               summary: "Servers of konsul have different data: responses may be wrong"
   - name: KonsulDataDiffers is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="different"}', values: "0x20" }
-      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="pending"}', values: "1x20" }
-      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="unavailable"}', values: "1x20" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="upgrade_open",level="warning",server=""}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulDataDiffers
-        eval_time: 5m
+        eval_time: 10m
         exp_alerts: []
   - name: KonsulDuplicateMember fires
     interval: 30s
@@ -164,26 +175,22 @@ tests:
   - name: KonsulReplicationLag fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_replication_lag_entries{job="konsul",instance="a",peer="b"}', values: "20000x20" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_behind",level="warning",server="b"}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulReplicationLag
-        eval_time: 5m
+        eval_time: 10m
         exp_alerts:
-          - exp_labels: { severity: warning, job: konsul, peer: b }
+          - exp_labels: { severity: warning, level: warning, job: konsul, kind: server_behind, server: b }
             exp_annotations:
               action: "Check the follower's disk and network. It may have to catch up from a snapshot"
-              summary: "b has a replication lag of 20000 entries"
-  - name: KonsulReplicationLag is silent
+              summary: "Server b does not keep up with the leader"
+  - name: KonsulReplicationLag is silent for a server that catches up
     interval: 30s
     input_series:
-      # A moment of it is no lag.
-      - {
-          series: 'konsul_raft_replication_lag_entries{job="konsul",instance="a",peer="b"}',
-          values: "100x8 20000 100x10",
-        }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_behind",level="warning",server="b"}', values: "_x17 1x2 stale" }
     alert_rule_test:
       - alertname: KonsulReplicationLag
-        eval_time: 5m
+        eval_time: 10m
         exp_alerts: []
   - name: KonsulNodeDown fires
     interval: 30s
@@ -296,25 +303,46 @@ tests:
       - alertname: KonsulServerStalled
         eval_time: 2m
         exp_alerts: []
-  - name: KonsulCertificateExpiry fires
+  - name: KonsulCertificateExpiry fires once for a server, at the highest level
     interval: 30s
     input_series:
-      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="a",use="peer"}', values: "86400x20" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="certificate_ends",level="warning",server="b"}', values: "1x30" }
+      - { series: 'konsul_problems{job="konsul",instance="b",kind="certificate_ends",level="critical",server="b"}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulCertificateExpiry
-        eval_time: 5m
+        eval_time: 10m
         exp_alerts:
-          - exp_labels: { severity: warning, job: konsul, instance: a, use: peer }
+          - exp_labels: { severity: critical, level: critical, job: konsul, kind: certificate_ends, server: b }
             exp_annotations:
-              action: "Replace the certificate files. The agent reloads them without a restart"
-              summary: "The peer certificate of a expires in 1d 0h 0m 0s"
-  - name: KonsulCertificateExpiry is silent
+              action: "Run konsul cluster status, which names it, and replace its files. The agent reloads them without a restart"
+              summary: "A certificate of b expires soon, or has expired"
+  - name: KonsulCertificateExpiry fires for a client agent that reports no certificates
     interval: 30s
     input_series:
-      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="a",use="peer"}', values: "8640000x20" }
+      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="c",use="peer"}', values: "86400x30" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="c"}', values: "0x30" }
+      - { series: 'konsul_build_info{job="konsul",instance="c",version="2.2.0"}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulCertificateExpiry
-        eval_time: 5m
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, level: warning, job: konsul, instance: c }
+            exp_annotations:
+              action: "Run konsul cluster status, which names it, and replace its files. The agent reloads them without a restart"
+              summary: "A certificate of c expires soon, or has expired"
+  - name: KonsulCertificateExpiry is silent for short certificates, and leaves client agents to their own alert
+    interval: 30s
+    input_series:
+      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="c",use="peer"}', values: "86400x30" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="c"}', values: "0x30" }
+      - { series: 'konsul_build_info{job="konsul",instance="c",version="2.3.0"}', values: "1x30" }
+      - { series: 'konsul_problems{job="konsul",instance="c",kind="certificate_ends",level="warning",server=""}', values: "1x30" }
+      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="a",use="peer"}', values: "86400x30" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x30" }
+      - { series: 'konsul_build_info{job="konsul",instance="a",version="2.2.0"}', values: "1x30" }
+    alert_rule_test:
+      - alertname: KonsulCertificateExpiry
+        eval_time: 10m
         exp_alerts: []
   - name: KonsulTokenExpiry fires
     interval: 30s
@@ -326,8 +354,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul }
             exp_annotations:
-              action: "konsul cluster status names it to a management token. Give the application a new token, and delete the old one"
-              summary: "A long-lived ACL token expires soon"
+              action: "konsul cluster status names it to a management token. Give the application a new token and delete the old one, or write the auth method with a new token"
+              summary: "A long-lived ACL token, or the Kubernetes token of an auth method, expires soon"
   - name: KonsulTokenExpiry is silent
     interval: 30s
     input_series:
@@ -336,24 +364,70 @@ tests:
       - alertname: KonsulTokenExpiry
         eval_time: 5m
         exp_alerts: []
-  - name: KonsulStateNearlyFull fires
+  - name: KonsulLoginsFail fires
     interval: 30s
     input_series:
-      - { series: 'konsul_state_bytes{job="konsul",instance="a"}', values: "900x60" }
-      - { series: 'konsul_state_limit_bytes{job="konsul",instance="a"}', values: "1000x60" }
+      - { series: 'konsul_acl_logins_total{job="konsul",instance="a",method="pods",result="provider_unavailable"}', values: "1+1x30" }
+    alert_rule_test:
+      - alertname: KonsulLoginsFail
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul, method: pods }
+            exp_annotations:
+              action: "Find the cause in the log line A login was refused. Check the identity provider, and the secret or token of the auth method"
+              summary: "Logins with the auth method pods fail through no fault of the callers"
+  - name: KonsulLoginsFail is silent for invalid tokens, and once logins succeed again
+    interval: 30s
+    input_series:
+      - { series: 'konsul_acl_logins_total{job="konsul",instance="a",method="pods",result="invalid_token"}', values: "1+9x30" }
+      - { series: 'konsul_acl_logins_total{job="konsul",instance="a",method="pods",result="error"}', values: "1+1x4 5x26" }
+      - { series: 'konsul_acl_logins_total{job="konsul",instance="a",method="pods",result="success"}', values: "0x5 1+1x25" }
+    alert_rule_test:
+      - alertname: KonsulLoginsFail
+        eval_time: 10m
+        exp_alerts: []
+  - name: KonsulProblem fires once, across an election
+    interval: 30s
+    input_series:
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_gone",level="critical",server="c"}', values: "1x14 stale" }
+      - { series: 'konsul_raft_state{job="konsul",instance="a"}', values: "1x14 0x15" }
+      - { series: 'konsul_problems{job="konsul",instance="b",kind="server_gone",level="critical",server="c"}', values: "1x30" }
+      - { series: 'konsul_raft_state{job="konsul",instance="b"}', values: "0x15 1x15" }
+    alert_rule_test:
+      - alertname: KonsulProblem
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, level: critical, job: konsul, kind: server_gone, server: c }
+            exp_annotations:
+              action: "Run konsul cluster status, which names the server and the remedy"
+              summary: "The status of konsul has the problem server_gone"
+  - name: KonsulProblem is silent for a restart, and for what a cut-off server misses
+    interval: 30s
+    input_series:
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_gone",level="critical",server="b"}', values: "_x15 1x4 stale" }
+      - { series: 'konsul_raft_state{job="konsul",instance="a"}', values: "1x30" }
+      - { series: 'konsul_problems{job="konsul",instance="c",kind="server_gone",level="critical",server="a"}', values: "1x30" }
+      - { series: 'konsul_raft_state{job="konsul",instance="c"}', values: "2x30" }
+    alert_rule_test:
+      - alertname: KonsulProblem
+        eval_time: 10m
+        exp_alerts: []
+  - name: KonsulStateNearlyFull fires, and is critical at the limit
+    interval: 30s
+    input_series:
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="state_full",level="critical",server=""}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulStateNearlyFull
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { severity: warning, job: konsul, instance: a }
+          - exp_labels: { severity: critical, level: critical, job: konsul, kind: state_full }
             exp_annotations:
               action: "Delete data, or add memory and raise limits.max_state_bytes. At the limit, writes are rejected"
-              summary: "The state of a takes 90% of its size limit"
-  - name: KonsulStateNearlyFull is silent
+              summary: "The state of konsul is near its size limit, or has reached it"
+  - name: KonsulStateNearlyFull is silent for a shortage of memory
     interval: 30s
     input_series:
-      - { series: 'konsul_state_bytes{job="konsul",instance="a"}', values: "700x60" }
-      - { series: 'konsul_state_limit_bytes{job="konsul",instance="a"}', values: "1000x60" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="state_full",level="critical",server="a"}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulStateNearlyFull
         eval_time: 10m
@@ -361,19 +435,19 @@ tests:
   - name: KonsulShortOfMemory fires
     interval: 30s
     input_series:
-      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: "0x15 1 0x44" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="state_full",level="critical",server="a"}', values: "_x15 1 stale" }
     alert_rule_test:
       - alertname: KonsulShortOfMemory
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { severity: critical, job: konsul, instance: a }
+          - exp_labels: { severity: critical, job: konsul, server: a }
             exp_annotations:
               action: "Delete data, or give all servers more memory. A leader that is short of memory rejects writes that add data"
-              summary: "a is short of memory"
-  - name: KonsulShortOfMemory is silent
+              summary: "Server a is short of memory"
+  - name: KonsulShortOfMemory is silent for a full state
     interval: 30s
     input_series:
-      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: "0x60" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="state_full",level="critical",server=""}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulShortOfMemory
         eval_time: 10m
@@ -381,19 +455,19 @@ tests:
   - name: KonsulDiskNearlyFull fires
     interval: 30s
     input_series:
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: "1073741824x60" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="disk_space",level="warning",server="b"}', values: "1x30" }
     alert_rule_test:
       - alertname: KonsulDiskNearlyFull
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { severity: warning, job: konsul, instance: a }
+          - exp_labels: { severity: warning, level: warning, job: konsul, kind: disk_space, server: b }
             exp_annotations:
               action: "Enlarge the volume or delete other files on it (docs/reference/recovery.md). A server with a full disk no longer counts for the failure tolerance, and writes that add data fail once no majority has space"
-              summary: "a has 1GiB of free disk space for its data directory"
-  - name: KonsulDiskNearlyFull is silent
+              summary: "The disk of server b is nearly full, or full"
+  - name: KonsulDiskNearlyFull is silent for a small volume
     interval: 30s
     input_series:
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: "9e9x60" }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: "1e9x30" }
     alert_rule_test:
       - alertname: KonsulDiskNearlyFull
         eval_time: 10m
@@ -1099,29 +1173,6 @@ tests:
         eval_time: 5m
         exp_samples:
           - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
-  - name: KonsulDiskNearlyFull fires for a server without any free space
-    interval: 1m
-    input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: "1x10" }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x10" }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "1x10" }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "1x10" }
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: "0x10" }
-      - { series: 'up{job="konsul",instance="m"}', values: "1x10" }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_raft_state{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_raft_voters{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_state_bytes{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_state_limit_bytes{job="konsul",instance="m"}', values: "0x10" }
-      - { series: 'konsul_backup_enabled{job="konsul",instance="m"}', values: "0x10" }
-    promql_expr_test:
-      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
-        eval_time: 10m
-        exp_samples:
-          - { labels: '{alertname="KonsulDiskNearlyFull",job="konsul"}', value: 1 }
   - name: KonsulMachinesCritical fires across an election
     interval: 30s
     input_series:

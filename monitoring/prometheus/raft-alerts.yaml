@@ -15,6 +15,19 @@ groups:
         expr: group by (job) (count_over_time(job:konsul_raft_has_leader:max[7d]))
   - name: konsul
     rules:
+      # The problems of the status, whose thresholds the servers apply. A client agent's own are left to KonsulMachineProblems.
+      # Only the leader's word counts for an unreachable server, as one that is cut off misses all the others.
+      - record: job:konsul_problems:reported
+        expr: >-
+          max by (job, kind, server, level) (konsul_problems
+          unless (konsul_problems{server=""} and on (job, instance) konsul_raft_quorum_size == 0)
+          unless (konsul_problems{kind="server_gone"} unless on (job, instance) konsul_raft_state == 1))
+      # One series for each problem, at its highest level. The ranges in the rules that read it bridge an election.
+      - record: job:konsul_problems:max
+        expr: job:konsul_problems:reported{level="critical"} or on (job, kind, server) job:konsul_problems:reported
+      # The followers report 0.
+      - record: job:konsul_raft_healthy_voters:leader
+        expr: max by (job) (konsul_raft_healthy_voters and konsul_raft_state == 1)
       - alert: KonsulNoLeader
         # The offset gives a Prometheus that has just started the time for its first scrape.
         expr: >-
@@ -48,7 +61,7 @@ groups:
           action: "Compare konsul cluster status with the targets of Prometheus. Start the missing servers, or scrape them. Remove a server that is gone for good from the cluster, and from the expected number (docs/reference/monitoring.md)"
       - alert: KonsulQuorumAtRisk
         expr: >-
-          max by (job) (konsul_raft_healthy_voters) <= max by (job) (konsul_raft_quorum_size)
+          last_over_time(job:konsul_raft_healthy_voters:leader[2m]) <= max by (job) (konsul_raft_quorum_size)
           and max by (job) (konsul_raft_voters) > 2
         for: 1m
         labels: { severity: critical }
@@ -62,11 +75,11 @@ groups:
           summary: "Storage on {{ $labels.instance }} lost or corrupted synced data: the server has stopped serving"
           action: "The server resyncs from its peers automatically. Replace the disk if this recurs. Do not delete any data directory while a majority is down"
       - alert: KonsulDataDiffers
-        expr: max by (job) (konsul_compared_servers{result="different"}) > 0
+        expr: max by (job) (job:konsul_problems:max{kind="data_differs"})
         labels: { severity: critical }
         annotations:
           summary: "Servers of {{ $labels.job }} have different data: responses may be wrong"
-          action: "Stop any upgrade, and keep all data directories. konsul cluster status names the servers. Compare both sides and replace the wrong servers: see Diverged histories in docs/reference/recovery.md"
+          action: "Stop any upgrade, and keep all data directories. konsul cluster status names the servers. Compare both sides and replace the wrong servers: see Servers with different data in docs/reference/recovery.md"
       - alert: KonsulDuplicateMember
         expr: max by (job, instance) (konsul_raft_duplicate_members) > 0
         for: 1m
@@ -82,11 +95,11 @@ groups:
           summary: "{{ $labels.job }} has frequent leader elections"
           action: "Check for slow disks (konsul_raft_fsync_duration_seconds), CPU saturation (konsul_event_loop_delay_seconds) and network problems, in this order"
       - alert: KonsulReplicationLag
-        expr: max by (job, peer) (konsul_raft_replication_lag_entries) > 10000
-        for: 1m
-        labels: { severity: warning }
+        expr: max_over_time(job:konsul_problems:max{kind="server_behind"}[1m])
+        for: 3m
+        labels: { severity: "{{ $labels.level }}" }
         annotations:
-          summary: "{{ $labels.peer }} has a replication lag of {{ $value }} entries"
+          summary: "Server {{ $labels.server }} does not keep up with the leader"
           action: "Check the follower's disk and network. It may have to catch up from a snapshot"
       - alert: KonsulNodeDown
         expr: min by (job, instance) (up{job=~"konsul.*"}) == 0
@@ -118,36 +131,61 @@ groups:
           summary: "Server {{ $labels.server }} runs, but stores or applies no writes"
           action: "Check the volume of its data directory. The server does not count for the failure tolerance until it stores writes again"
       - alert: KonsulCertificateExpiry
-        expr: min by (job, instance, use) (konsul_tls_certificate_expiry_seconds) < 14 * 86400
-        labels: { severity: warning }
+        # Client agents before 2.3.0 do not report their certificates as a problem.
+        expr: >-
+          max_over_time(job:konsul_problems:max{kind="certificate_ends"}[1m])
+          or label_replace(min by (job, instance) (konsul_tls_certificate_expiry_seconds) < 14 * 86400
+          and on (job, instance) konsul_raft_quorum_size == 0
+          and on (job, instance) konsul_build_info{version=~"([01]|2[.][0-2])[.].*"}, "level", "warning", "", "")
+        for: 2m
+        labels: { severity: "{{ $labels.level }}" }
         annotations:
-          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          action: "Replace the certificate files. The agent reloads them without a restart"
+          summary: "A certificate of {{ $labels.server }}{{ $labels.instance }} expires soon, or has expired"
+          action: "Run konsul cluster status, which names it, and replace its files. The agent reloads them without a restart"
       - alert: KonsulTokenExpiry
         expr: max by (job) (konsul_problems{kind="token_expiring"}) == 1
         labels: { severity: warning }
         annotations:
-          summary: "A long-lived ACL token expires soon"
-          action: "konsul cluster status names it to a management token. Give the application a new token, and delete the old one"
-      - alert: KonsulStateNearlyFull
-        expr: max by (job, instance) (konsul_state_bytes / konsul_state_limit_bytes) > 0.8
-        for: 5m
+          summary: "A long-lived ACL token, or the Kubernetes token of an auth method, expires soon"
+          action: "konsul cluster status names it to a management token. Give the application a new token and delete the old one, or write the auth method with a new token"
+      - alert: KonsulLoginsFail
+        expr: >-
+          sum by (job, method) (increase(konsul_acl_logins_total{result=~"provider_unavailable|error",method!=""}[15m]))
+          > (sum by (job, method) (increase(konsul_acl_logins_total{result="success"}[5m]))
+          or 0 * sum by (job, method) (konsul_acl_logins_total))
+        for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "The state of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of its size limit"
+          summary: "Logins with the auth method {{ $labels.method }} fail through no fault of the callers"
+          action: "Find the cause in the log line A login was refused. Check the identity provider, and the secret or token of the auth method"
+      - alert: KonsulProblem
+        # Each kind that is left out has an alert of its own. The delay outlasts the restart of a server.
+        expr: >-
+          max_over_time(job:konsul_problems:max{kind!~"certificate_ends|data_differs|disk_full|disk_space|disk_stalled|quorum_lost|server_behind|server_distrusted|server_stalled|state_full|token_expiring"}[1m])
+        for: 5m
+        labels: { severity: "{{ $labels.level }}" }
+        annotations:
+          summary: "The status of {{ $labels.job }} has the problem {{ $labels.kind }}"
+          action: "Run konsul cluster status, which names the server and the remedy"
+      - alert: KonsulStateNearlyFull
+        expr: max_over_time(job:konsul_problems:max{kind="state_full",server=""}[1m])
+        for: 2m
+        labels: { severity: "{{ $labels.level }}" }
+        annotations:
+          summary: "The state of {{ $labels.job }} is near its size limit, or has reached it"
           action: "Delete data, or add memory and raise limits.max_state_bytes. At the limit, writes are rejected"
       - alert: KonsulShortOfMemory
-        expr: max by (job, instance) (max_over_time(konsul_memory_short[5m])) == 1
+        expr: max by (job, server) (max_over_time(job:konsul_problems:max{kind="state_full",server!=""}[5m]))
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} is short of memory"
+          summary: "Server {{ $labels.server }} is short of memory"
           action: "Delete data, or give all servers more memory. A leader that is short of memory rejects writes that add data"
       - alert: KonsulDiskNearlyFull
-        expr: min by (job, instance) (konsul_disk_free_bytes unless konsul_raft_quorum_size == 0) < 2e9
-        for: 5m
-        labels: { severity: warning }
+        expr: max_over_time(job:konsul_problems:max{kind=~"disk_space|disk_full"}[1m])
+        for: 2m
+        labels: { severity: "{{ $labels.level }}" }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space for its data directory"
+          summary: "The disk of server {{ $labels.server }} is nearly full, or full"
           action: "Enlarge the volume or delete other files on it (docs/reference/recovery.md). A server with a full disk no longer counts for the failure tolerance, and writes that add data fail once no majority has space"
       - alert: KonsulOldBackup
         # Continuous backup takes no snapshot of an idle cluster, and has its own alerts.

@@ -26,12 +26,14 @@ export function alertsReference(): string {
 
 function sectionOf({ alert, for: duration, labels, annotations }: Rule): string {
   const meaning = annotations.summary
+    .replace("{{ $labels.server }}{{ $labels.instance }}", "{{ $labels.server }} or {{ $labels.instance }}")
     .replace(/\{\{ if [^}]*\}\}(.*)\{\{ else \}\}(.*)\{\{ end \}\}/, "$1, or $2")
     .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => code(label.toUpperCase()))
     .replaceAll(/\{\{ \$value[^}]*\}\}/g, code("VALUE"));
   const delay = duration === undefined ? "" : `, after ${duration}`;
+  const severity = labels.severity.startsWith("{{") ? "the problem's level" : labels.severity;
   const lines = [
-    `- **Meaning** (${labels.severity}${delay}): ${sentence(meaning)}`,
+    `- **Meaning** (${severity}${delay}): ${sentence(meaning)}`,
     `- **Resolution**: ${sentence(annotations.action)}`,
   ];
   return blocks(`### ${alert}`, lines.join("\n"));

@@ -48,6 +48,8 @@ export class AutoTls {
   readonly #listeners = new Set<() => void>();
   #issued: Issued;
   #isRenewing = false;
+  /** Whether the last renewal has failed. */
+  isFailing = false;
   readonly stop: () => void;
 
   private constructor(options: AutoTlsOptions, issued: Issued) {
@@ -90,7 +92,9 @@ export class AutoTls {
     try {
       this.#issued = await issue(this.#options, this.authority);
       for (const listener of this.#listeners) listener();
+      this.isFailing = false;
     } catch (cause) {
+      this.isFailing = true;
       this.#options.logger.error("Cannot renew the certificate: trying again", { why: messageOf(cause) });
     }
     this.#isRenewing = false;

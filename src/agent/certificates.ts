@@ -1,5 +1,5 @@
 import type { ListenOptions } from "../api/http/index.ts";
-import type { ServerContext } from "../app/index.ts";
+import type { PortCertificates } from "../app/index.ts";
 import { ok, type Clock, type Result } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { Metrics, type Logger } from "../telemetry/index.ts";
@@ -104,10 +104,11 @@ export function stopCertificates({ http, peer, etcd, checks, auto }: Certificate
   for (const part of [http, peer ?? checks, etcd, auto]) part?.stop();
 }
 
-export function certificateEnds({ http, peer, etcd }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
-  return Object.entries({ http, peer, etcd }).flatMap(([use, files]) => {
+export function certificateEnds({ http, peer, etcd, checks, auto }: CertificateFiles): readonly PortCertificates[] {
+  return Object.entries({ http, peer, etcd, checks: peer ? undefined : checks }).flatMap(([use, files]) => {
     if (files === undefined || files.isCopy) return [];
     const { current } = files;
+    if (files.isAutomatic && auto?.isFailing === true) return { use, ends: trustEnds(current), isRenewalFailing: true };
     // An automatic certificate is renewed. An operator's CA is not.
     const ends = ENDS.get(current) ?? trustEnds(files.isAutomatic ? { cert: "", ca: current.ca } : current);
     ENDS.set(current, ends);

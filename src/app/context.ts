@@ -22,17 +22,10 @@ import type { SizeKeeper } from "./cluster/size-keeper.ts";
 import type { LinkedDatacenters } from "./datacenters/linked-datacenters.ts";
 import type { Linking } from "./datacenters/linking.ts";
 import type { Insight } from "./insight/insight.ts";
+import type { PortCertificates } from "./insight/problems/certificates.ts";
 import type { ProblemWatch } from "./insight/problems/problem-watch.ts";
 import type { KvCounters } from "./keys/kv-counters.ts";
 import type { PagingSnapshots } from "./keys/paging-snapshots.ts";
-
-interface CertificateEnd {
-  readonly subject: string;
-  /** When it expires, by the wall clock. */
-  readonly at: number;
-  /** The whole lifetime of the port's own certificate. Undefined for a CA. */
-  readonly ownLifetimeMs?: number | undefined;
-}
 
 /** Dials an address and admits the node that responds there. */
 export type Invite = (address: string, id: string | undefined) => Promise<InviteOutcome>;
@@ -173,7 +166,7 @@ export interface ServerContext extends Context {
   /** Registered checks that this server should run, but its configuration forbids. */
   readonly unrunChecks: () => { readonly count: number; readonly reason: string };
   /** For each port with TLS: the certificates that it relies on, in the order in which they expire. */
-  readonly certificateEnds: () => readonly { readonly use: string; readonly ends: readonly CertificateEnd[] }[];
+  readonly certificateEnds: () => readonly PortCertificates[];
   /** The client agents. Only the leader knows their states. */
   readonly machines: Pick<
     MachineKeeper,

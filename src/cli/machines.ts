@@ -12,6 +12,7 @@ const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["machine_disk", "cannot write to its disk"],
   ["reload_rejected", "reload rejected"],
   ["audit_failing", "cannot write its audit log"],
+  ["certificate_ends", "needs a new certificate"],
   ["machine_too_old", "release too old for a local cache"],
 ]);
 

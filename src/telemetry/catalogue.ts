@@ -228,7 +228,7 @@ export const CATALOGUE = [
   {
     name: "konsul_problems",
     kind: "gauge",
-    help: "1 for each problem that this agent sees, while it lasts. The label server is the affected server's ID, or empty for the cluster or a client agent",
+    help: "1 for each problem that this agent sees or another server announces, while it lasts. The label server is the affected server's ID, or empty for the cluster or a client agent",
     labels: ["kind", "level", "server"],
   },
   {

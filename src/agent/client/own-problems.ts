@@ -1,20 +1,21 @@
-import { FAILING_AUDIT, REJECTED_RELOAD } from "../../app/index.ts";
+import { CERTIFICATE_ENDS, dueCertificates, FAILING_AUDIT, REJECTED_RELOAD } from "../../app/index.ts";
 import { CLOCK_SKEW, type ServiceProblem } from "../../replica/index.ts";
-import type { Metrics } from "../../telemetry/index.ts";
+import { certificateEnds, type CertificateFiles } from "../certificates.ts";
 import type { StreamMessage } from "../protocol/messages.ts";
 import type { StartOptions } from "../start-options.ts";
 
 /** A problem may name every service, and its server repeats it to the leader every second. */
 const TEXT_LENGTH_MAX = 1_000;
-/** The gravest first. */
-const KINDS = [
+/** The kinds of problems that a client agent reports, the gravest first. */
+export const MACHINE_PROBLEMS = [
   "machine_not_synced",
   "machine_disk",
   "machine_too_old",
   REJECTED_RELOAD.kind,
   FAILING_AUDIT.kind,
+  CERTIFICATE_ENDS,
 ] as const;
-type Kind = (typeof KINDS)[number];
+type Kind = (typeof MACHINE_PROBLEMS)[number];
 
 /** What operators should know about this client agent, for the cluster's status and the agent's metrics. */
 export class OwnProblems {
@@ -22,11 +23,15 @@ export class OwnProblems {
   /** Only for the status: `konsul_problems` does not count them. */
   #services: readonly ServiceProblem[] = [];
   #isSkewed = false;
-  readonly #isReloadRejected: () => boolean;
+  readonly #options: StartOptions;
+  readonly #files: CertificateFiles;
   readonly #send: (message: StreamMessage) => void;
 
-  constructor({ isReloadRejected }: StartOptions, metrics: Metrics, send: (message: StreamMessage) => void) {
-    [this.#isReloadRejected, this.#send] = [isReloadRejected, send];
+  constructor(options: StartOptions, files: CertificateFiles, send: (message: StreamMessage) => void) {
+    this.#options = options;
+    this.#files = files;
+    this.#send = send;
+    const { metrics } = files;
     metrics.onScrape(() => {
       this.poll();
       metrics.reset("konsul_problems");
@@ -58,7 +63,8 @@ export class OwnProblems {
   }
 
   poll(): void {
-    this.set(REJECTED_RELOAD.kind, this.#isReloadRejected() ? REJECTED_RELOAD.text : "");
+    this.set(REJECTED_RELOAD.kind, this.#options.isReloadRejected() ? REJECTED_RELOAD.text : "");
+    this.#pollCertificates();
   }
 
   send(): void {
@@ -72,8 +78,22 @@ export class OwnProblems {
     });
   }
 
+  #pollCertificates(): void {
+    const { clock, logger } = this.#options;
+    const due = [...dueCertificates(certificateEnds(this.#files), clock.wall())];
+    const text = due.map(({ statement, advice }) => `The certificate ${statement}. ${advice}`).join(" ");
+    if (text === (this.#texts.get(CERTIFICATE_ENDS) ?? "")) return;
+    const problem = CERTIFICATE_ENDS;
+    for (const { statement, advice } of due) logger.warn(`The certificate ${statement}`, { problem, advice });
+    if (text === "") logger.info("Cleared: a certificate expires", { problem });
+    this.set(CERTIFICATE_ENDS, text);
+  }
+
   #current(): readonly { readonly kind: Kind; readonly text: string }[] {
-    const all = KINDS.map((kind) => ({ kind, text: (this.#texts.get(kind) ?? "").slice(0, TEXT_LENGTH_MAX) }));
+    const all = MACHINE_PROBLEMS.map((kind) => ({
+      kind,
+      text: (this.#texts.get(kind) ?? "").slice(0, TEXT_LENGTH_MAX),
+    }));
     return all.filter(({ text }) => text !== "");
   }
 }

@@ -83,7 +83,7 @@ class ClientAgent implements Agent {
     this.#server = server;
     this.#files = files;
     this.#id = id;
-    this.#problems = new OwnProblems(options, files.metrics, (message) => this.#link.server?.send(message));
+    this.#problems = new OwnProblems(options, files, (message) => this.#link.server?.send(message));
     this.#time = new ServerTime(clock);
     this.#addresses = new ServerAddresses(options);
 

@@ -9,6 +9,7 @@ import { Usage } from "../usage/usage.ts";
 import { BootstrapToken } from "./bootstrap-token.ts";
 import { CachedView } from "./cached-view.ts";
 import { ClusterDates } from "./cluster-dates.ts";
+import { ExpiringReviewers } from "./expiring-reviewers.ts";
 import { ExpiringTokens } from "./expiring-tokens.ts";
 import { HealthReporter } from "./incidents.ts";
 import { lastDay } from "./last-day.ts";
@@ -61,6 +62,7 @@ export class Insight {
   readonly maintenanceEnds: MaintenanceEnds;
   readonly usage: Usage;
   readonly expiringTokens: ExpiringTokens;
+  readonly expiringReviewers: ExpiringReviewers;
   readonly bootstrapToken: BootstrapToken;
   /** The index of the last change of any key that this server has seen. */
   keysChangedAt: LogIndex;
@@ -100,6 +102,7 @@ export class Insight {
     this.levels = new ServiceLevels({ replica, clock, ends: this.maintenanceEnds });
     this.usage = new Usage(replica, clock, options.limits);
     this.expiringTokens = new ExpiringTokens(options);
+    this.expiringReviewers = new ExpiringReviewers(options.replica.fsm);
     this.bootstrapToken = new BootstrapToken(replica);
     this.serversView = new CachedView(clock);
     this.securityView = new CachedView(clock);

@@ -23,7 +23,7 @@ export function watchProblems(
   peers?.receive("problems", problems.announcements);
   const stopMetric = files.metrics.onScrape(() => {
     files.metrics.reset("konsul_problems");
-    for (const { type, level, server = "" } of problems.lasting())
+    for (const { type, level, server = "" } of [...problems.lasting(), ...problems.announced()])
       files.metrics.set("konsul_problems", 1, { kind: type.kind, level, server });
   });
   const stop = (): void => {

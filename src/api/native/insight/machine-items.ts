@@ -10,6 +10,7 @@ const TITLES: Readonly<Record<string, readonly [one: string, more: string]>> = {
   machine_disk: ["cannot write to its disk", "cannot write to their disks"],
   reload_rejected: ["has rejected a reload", "have rejected a reload"],
   audit_failing: ["cannot write its audit log", "cannot write their audit logs"],
+  certificate_ends: ["needs a new certificate", "need a new certificate"],
   machine_too_old: [
     "runs too old a release for its local cache, and forwards all requests",
     "run too old a release for their local cache, and forward all requests",

@@ -9,8 +9,8 @@ function foundBy(self, leader) {
   const results = { "a~0": "unavailable", "b~0": "equal", "c~0": "equal", "d~0": "different", [self]: "unavailable" };
   const comparison = { differences: () => [{ key: "d~0", index: 9 }], resultOf: (key) => results[key] };
   const status = { self, core: { leader, membership: { members } } };
-  return DIFFERENCE_PROBLEMS.flatMap(({ find, isAnnounced = false }) =>
-    Array.from(find({ comparison }, status), ({ title }) => ({ title, isAnnounced })),
+  return DIFFERENCE_PROBLEMS.flatMap(({ find, concerns }) =>
+    Array.from(find({ comparison }, status), ({ title }) => ({ title, isAnnounced: concerns === "self" })),
   );
 }
 

@@ -2,7 +2,7 @@ import type { MemberKey } from "../../../base/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { memberNames, type Finding, type ProblemEntry, type Status } from "./problem.ts";
 
-const RUNBOOK = '"Diverged histories" in docs/reference/recovery.md';
+export const DIFFERENCE_RUNBOOK = '"Servers with different data" in docs/reference/recovery.md';
 
 type Facts = Pick<ServerContext, "comparison">;
 
@@ -10,11 +10,12 @@ type Facts = Pick<ServerContext, "comparison">;
 export const DIFFERENCE_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   {
     kind: "data_differs",
+    concerns: "cluster",
     find: (context, status) => (needsAnnouncement(context, status) ? [] : findDifference(context, status)),
   },
   {
     kind: "data_differs",
-    isAnnounced: true,
+    concerns: "self",
     find: (context, status) => (needsAnnouncement(context, status) ? findDifference(context, status) : []),
   },
 ];
@@ -48,7 +49,7 @@ function findDifference({ comparison }: Facts, status: Status): readonly Finding
       level: "critical",
       stage: differing.toSorted().join(),
       title: `The data of ${withReleases(status, differing)} differs from that of ${withReleases(status, [status.self, ...equal])}`,
-      text: `Responses may have been wrong, and neither a restart nor a rollback repairs that. Stop any upgrade, keep all data directories, and follow ${RUNBOOK}.`,
+      text: `Responses may have been wrong, and neither a restart nor a rollback repairs that. Stop any upgrade, keep all data directories, and follow ${DIFFERENCE_RUNBOOK}.`,
       health: ["data", "warn"],
     },
   ];

@@ -5,6 +5,7 @@ import type { ProblemEntry } from "./problem.ts";
 export const HISTORY_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   {
     kind: "history_short",
+    concerns: "cluster",
     *find({ history, replica }) {
       const shortage = history?.shortage;
       if (shortage === undefined) return;

@@ -16,6 +16,7 @@ const SETTLE_MS = 10_000;
 export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   {
     kind: "cluster_forming",
+    concerns: "cluster",
     delayMs: SETTLE_MS,
     isHeadline: true,
     costsVoter: true,
@@ -28,6 +29,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "quorum_lost",
+    concerns: "cluster",
     delayMs: RECONNECT_MS,
     isHeadline: true,
     *find(_, status) {
@@ -48,6 +50,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "server_unreached",
+    concerns: "self",
     delayMs: SETTLE_MS,
     isHeadline: true,
     *find({ peerAddress }, status) {
@@ -136,7 +139,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "server_behind",
-    isAnnounced: true,
+    concerns: "self",
     *find({ replica }, status) {
       if (!replica.isBehind()) return;
       const { server, label } = memberNames(status);
@@ -151,6 +154,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "link_broken",
+    concerns: "cluster",
     delayMs: RECONNECT_MS,
     costsVoter: true,
     find: (context, status) =>
@@ -197,6 +201,7 @@ function memberFault(
 ): ProblemEntry<ServerContext> {
   return {
     kind,
+    concerns: "member",
     *find(context, status) {
       // A server that is joining is not in its own membership yet.
       for (const key of new Set(status.core.membership.members.keys()).add(status.self)) {

@@ -45,7 +45,8 @@ export class ProblemWatch {
     for (const key of this.#options.status().core.membership.members.keys()) {
       const body = this.announcements.of(key);
       for (const { kind, isCritical, title, text, command } of (body && tryDecode(announcedFormat, body)) ?? []) {
-        const [type, server] = [{ kind }, parseMemberKey(key).id];
+        const type = { kind, concerns: "self" } as const;
+        const server = parseMemberKey(key).id;
         yield { type, server, level: isCritical ? "critical" : "warning", title, text, command: command || undefined };
       }
     }
@@ -78,7 +79,7 @@ export class ProblemWatch {
 
   #announcement(): Uint8Array | undefined {
     const own = this.lasting()
-      .filter(({ type }) => type.isAnnounced === true)
+      .filter(({ type }) => type.concerns === "self")
       .map((problem) => ({
         kind: problem.type.kind,
         isCritical: problem.level === "critical",

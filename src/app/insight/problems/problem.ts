@@ -35,10 +35,13 @@ export interface Finding {
 export interface ProblemType {
   /** Programs read it in the status and in the metrics. */
   readonly kind: string;
+  /**
+   * Whom a finding is about. `cluster`: all servers, and each can find it. `member`: one server, and the leader can find
+   * it. `self`: only the server that finds it can, so it announces the finding to the others.
+   */
+  readonly concerns: "cluster" | "member" | "self";
   /** A finding that ends sooner is neither logged, counted nor announced. */
   readonly delayMs?: number;
-  /** Only the affected server can find it, and announces it to the others for their status. */
-  readonly isAnnounced?: true;
   /** The status reports it in its headline, so it gets no item. */
   readonly isHeadline?: true;
   /** It takes a voter out of the quorum. */

@@ -24,6 +24,7 @@ const ADVICE: Readonly<Record<StatePart, string>> = {
 export const RESOURCE_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   {
     kind: "disk_space",
+    concerns: "self",
     *find({ insight: { space }, limits, hasFullDisk }, status) {
       if (space === undefined || hasFullDisk(status.self)) return;
       const isInReserve = space.freeBytes < limits.diskReserveBytes;
@@ -41,7 +42,7 @@ export const RESOURCE_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "state_full",
-    isAnnounced: true,
+    concerns: "self",
     *find({ replica }, status) {
       if (!replica.memory.isShort) return;
       const { server, label } = memberNames(status);
@@ -56,6 +57,7 @@ export const RESOURCE_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "state_full",
+    concerns: "cluster",
     *find({ replica, limits, insight }) {
       const stateBytes = replica.fsm.stateBytes();
       const share = stateBytes / limits.stateBytesMax;
@@ -83,7 +85,7 @@ export const RESOURCE_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "watches_full",
-    isAnnounced: true,
+    concerns: "self",
     *find({ replica }, status) {
       for (const [slots, noun, setting] of [
         [replica.querySlots, "watches", "limits.max_watchers"],

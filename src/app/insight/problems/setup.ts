@@ -2,15 +2,13 @@ import type { MemberKey } from "../../../base/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { configuredTokenHash } from "../../initial-token.ts";
 import { DAY_MS } from "../last-day.ts";
+import { CERTIFICATE_ENDS, dueCertificates } from "./certificates.ts";
 import { FAILING_AUDIT } from "./failing-audit.ts";
 import { memberNames, type ProblemEntry, type Status } from "./problem.ts";
 import { REJECTED_RELOAD } from "./rejected-reload.ts";
 
 /** A server that has just started lacks the other clocks, and may have an old membership. */
 const START_MS = 5000;
-/** As early as the alert `KonsulCertificateExpiry`. */
-const CERTIFICATE_DAYS_MIN = 14;
-const SHORT_LIFETIME_MS = 30 * DAY_MS;
 const TOKENS_NAMED_MAX = 5;
 const CLOCK = { level: "warning", command: "timedatectl", health: ["clocks", "warn"] } as const;
 const CLOCK_ADVICE = "Synchronise the clocks of all servers with a time service such as chrony.";
@@ -24,6 +22,7 @@ const UNITS = [
 export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   {
     kind: "clock_wrong",
+    concerns: "member",
     delayMs: START_MS,
     *find({ clocks }, status) {
       if (clocks.isDisputed) return;
@@ -38,6 +37,7 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "clocks_disagree",
+    concerns: "cluster",
     delayMs: START_MS,
     *find({ clocks }, status) {
       if (!clocks.isDisputed) return;
@@ -49,6 +49,7 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "address_lost",
+    concerns: "member",
     hasOwnLog: true,
     *find({ links }, status) {
       for (const [key, { id, address }] of status.core.membership.members) {
@@ -64,28 +65,26 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
     },
   },
   {
-    kind: "certificate_ends",
+    kind: CERTIFICATE_ENDS,
+    concerns: "self",
     *find({ certificateEnds, clock }, status) {
-      for (const { use, ends } of certificateEnds()) {
-        const due = ends.find((end) => end.at - clock.wall() <= noticeMs(end.ownLifetimeMs));
-        if (due === undefined) continue;
-        const { subject, at } = due;
-        const leftMs = at - clock.wall();
-        const stage = leftMs <= 0 ? "expired" : "expires";
+      for (const { use, at, stage, statement, advice } of dueCertificates(certificateEnds(), clock.wall())) {
+        const { server, label } = memberNames(status);
         yield {
-          level: leftMs < DAY_MS ? "critical" : "warning",
-          server: memberNames(status).server,
+          level: at - clock.wall() < DAY_MS ? "critical" : "warning",
+          server,
           instance: use,
           stage,
-          since: leftMs <= 0 ? at : undefined,
-          title: `The certificate ${subject} of the ${use} port ${stage} at ${new Date(at).toISOString()}`,
-          text: `${use === "peer" ? "Servers reject an expired peer certificate" : "Clients reject an expired certificate"}. Replace the files: no restart is needed.`,
+          since: stage === "expired" ? at : undefined,
+          title: `On server ${label}, the certificate ${statement}`,
+          text: advice,
         };
       }
     },
   },
   {
     kind: "token_expiring",
+    concerns: "cluster",
     *find({ insight, access }) {
       const { soonest, count } = insight.expiringTokens.current();
       if (soonest.length === 0 || !access.isEnabled) return;
@@ -103,7 +102,31 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
     },
   },
   {
+    kind: "token_expiring",
+    concerns: "cluster",
+    *find({ insight, access, clock }) {
+      const due = access.isEnabled ? insight.expiringReviewers.current(clock.wall()) : [];
+      const [first] = due;
+      if (first === undefined) return;
+      const stageAt = (at: number): string => (at <= clock.wall() ? "expired" : "expires");
+      const named = due
+        .slice(0, TOKENS_NAMED_MAX)
+        .map(({ name, at }) => `That of ${name} ${stageAt(at)} at ${new Date(at).toISOString()}.`);
+      const stage = stageAt(first.at);
+      yield {
+        level: "warning",
+        instance: "auth-method",
+        stage,
+        title: `The Kubernetes token of an auth method ${stage === "expired" ? "has expired" : "expires soon"}`,
+        tokensText: named.join(" "),
+        text: "Nobody can log in with a method whose token has expired. Write the method again, with a new service_account_jwt.",
+        command: "konsul acl auth-method list",
+      };
+    },
+  },
+  {
     kind: "checks_not_run",
+    concerns: "self",
     hasOwnLog: true,
     *find({ unrunChecks }, status) {
       const { count, reason } = unrunChecks();
@@ -119,7 +142,7 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: REJECTED_RELOAD.kind,
-    isAnnounced: true,
+    concerns: "self",
     hasOwnLog: true,
     *find({ isReloadRejected }, status) {
       if (!isReloadRejected()) return;
@@ -129,7 +152,7 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "acl_unset",
-    isAnnounced: true,
+    concerns: "self",
     *find({ refusesSecuredData, replica }, status) {
       if (!refusesSecuredData || replica.fsm.acl.bootstrapIndex === undefined) return;
       const { server, label } = memberNames(status);
@@ -143,8 +166,8 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "initial_token_unused",
+    concerns: "self",
     delayMs: START_MS,
-    isAnnounced: true,
     *find({ access, insight, replica }, status) {
       const secretHash = configuredTokenHash(access);
       if (secretHash === undefined) return;
@@ -163,7 +186,7 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: FAILING_AUDIT.kind,
-    isAnnounced: true,
+    concerns: "self",
     *find({ auditProblem }, status) {
       const reason = auditProblem();
       if (reason === undefined) return;
@@ -174,6 +197,7 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
   {
     kind: "upgrade_open",
+    concerns: "cluster",
     delayMs: START_MS,
     *find(_, { core }) {
       const { members, clusterVersion } = core.membership;
@@ -187,11 +211,6 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
     },
   },
 ];
-
-/** How long before its end a certificate is reported. A tool renews a short-lived one, and some tools do that late. */
-function noticeMs(lifetimeMs = Infinity): number {
-  return lifetimeMs < SHORT_LIFETIME_MS ? lifetimeMs / 20 : CERTIFICATE_DAYS_MIN * DAY_MS;
-}
 
 function deviationText(
   status: Status,
