@@ -1,6 +1,9 @@
 import { expect, test } from "bun:test";
 import { NotLeaderError } from "../../../app/index.ts";
+import { createKonsulFsm } from "../../../fsm/index.ts";
 import { register } from "./services.ts";
+
+const { services, registry } = createKonsulFsm();
 
 test("a service without an address is never sent to a leader, which would register it with its own", async () => {
   const leader = { id: "b", name: "", address: "", httpAddress: "10.0.0.2:8888" };
@@ -8,7 +11,7 @@ test("a service without an address is never sent to a leader, which would regist
     ownNodeName: () => "a",
     services: { ttlMs: 0 },
     replica: {
-      fsm: { services: { get: () => undefined }, registry: { node: () => ({ address: "10.0.0.1" }) } },
+      fsm: { services, registry: { ...registry, node: () => ({ address: "10.0.0.1" }) } },
       // Leadership changed while the write was forwarded.
       write: async () => Promise.resolve({ kind: "refused", refusal: { kind: "not-leader", leader } }),
     },
@@ -37,7 +40,7 @@ test("a service without an address gets that of a server that is not in the cata
     replica: {
       status: () => ({ self: "a~1", core: { membership: { clusterVersion: 4, members } } }),
       isSettledLeader: () => true,
-      fsm: { services: { get: () => undefined }, registry: { node: () => undefined, instance: () => undefined } },
+      fsm: { services, registry },
       write: async ({ instance }) => {
         registered = instance;
         return { kind: "done", result: { kind: "service-registered" } };
