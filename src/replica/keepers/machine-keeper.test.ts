@@ -36,12 +36,13 @@ function world(count: number, terms: Partial<FailureDetection> = {}) {
   for (const name of names)
     apply({ kind: "registry-machine", name, id: name, address: "a", taggedAddresses: [], meta: [] });
   /** Machines get no extra time after the server's start, unless a test lets it catch up. */
-  const start = { hasCaughtUp: false, term: 1 };
+  const start = { hasCaughtUp: false, isSettled: undefined, term: 1 };
   const create = () =>
     new MachineKeeper({
       fsm,
       clock,
       leadingTerm: () => start.term,
+      isSettled: () => start.isSettled,
       hasCaughtUp: () => start.hasCaughtUp,
       write,
       terms: () => ({ ...TERMS, ...terms }),
@@ -137,6 +138,19 @@ describe("the leader", () => {
     expect([keeper().leading.term, critical()]).toEqual([2, ["m2"]]);
     await pass(2000);
     expect(critical()).toEqual(["m1", "m2"]);
+  });
+
+  test("gives machines those 30 s also if writes have queued up behind its replay", async () => {
+    const { start, pass, critical } = world(1);
+    start.isSettled = false;
+    await pass(20_000);
+    start.isSettled = true;
+    await pass(400);
+    start.hasCaughtUp = true;
+    await pass(29_000);
+    expect(critical()).toEqual([]);
+    await pass(2000);
+    expect(critical()).toEqual(["m0"]);
   });
 
   test("marks a machine critical 13 s after its last heartbeat, and passing as soon as it reconnects", async () => {

@@ -248,8 +248,10 @@ export class MachineKeeper {
   }
 
   #tick(): void {
+    const { hasCaughtUp, isSettled } = this.#options;
     this.#awake.tick();
-    if (this.#options.hasCaughtUp()) this.#returnedAt ??= this.#awake.now() + RETURN_MS;
+    // A leader starts the TTLs once it has settled. It catches up only after the writes that queued up meanwhile.
+    if (hasCaughtUp() || isSettled?.() === true) this.#returnedAt ??= this.#awake.now() + RETURN_MS;
   }
 
   #begin(): void {
