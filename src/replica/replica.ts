@@ -30,7 +30,7 @@ export class Replica {
   readonly changes = new ChangeSignal();
   /** Reports `stop`, for streams that wait without a read. */
   readonly stopped = new ChangeSignal();
-  /** For the keepers, whose deadlines run only while this node serves as the leader. */
+  /** The keepers' view of the leadership: their deadlines run only while this node serves as the leader. */
   readonly leadership: Leadership = { leadingTerm: () => this.leadingTerm(), isSettled: () => this.isSettledLeader() };
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
