@@ -4,7 +4,7 @@ import { storedConfig } from "./config-fields.ts";
 /** When the token with which an auth method calls Kubernetes expires, in Unix ms. */
 export interface ReviewerEnd {
   readonly at: number;
-  /** Undefined: the token does not say when it was issued. */
+  /** The whole lifetime, if the token says when it was issued. */
   readonly lifetimeMs: number | undefined;
 }
 
