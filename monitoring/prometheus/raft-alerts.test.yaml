@@ -386,6 +386,41 @@ tests:
       - alertname: KonsulLoginsFail
         eval_time: 10m
         exp_alerts: []
+  - name: KonsulLoginsFail is silent after a rare login has succeeded at its second attempt
+    interval: 30s
+    input_series:
+      - { series: 'konsul_acl_logins_total{job="konsul",instance="a",method="sso",result="error"}', values: "1x24 2x40" }
+      - { series: 'konsul_acl_logins_total{job="konsul",instance="a",method="sso",result="success"}', values: "1x26 2x38" }
+    alert_rule_test:
+      - { alertname: KonsulLoginsFail, eval_time: 21m, exp_alerts: [] }
+      - { alertname: KonsulLoginsFail, eval_time: 25m, exp_alerts: [] }
+  - name: a stopped server of three pages once
+    interval: 30s
+    input_series:
+      - { series: 'up{job="konsul",instance="a"}', values: "1x40" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_gone",level="critical",server="c"}', values: "1x30" }
+      - { series: 'konsul_raft_state{job="konsul",instance="a"}', values: "1x30" }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: "2x30" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x30" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "3x30" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="KonsulQuorumAtRisk"}', value: 1 }]
+  - name: a distrusted server pages once, also after it has exited
+    interval: 30s
+    input_series:
+      - { series: 'up{job="konsul",instance="a"}', values: "1x40" }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_distrusted",level="critical",server="c"}', values: "1x40" }
+      - { series: 'konsul_raft_state{job="konsul",instance="a"}', values: "1x40" }
+      - { series: 'konsul_storage_untrusted{job="konsul",instance="c"}', values: "1x20 stale" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="KonsulStorageUntrusted"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 17m
+        exp_samples: [{ labels: '{alertname="KonsulProblem"}', value: 1 }]
   - name: KonsulProblem fires once, across an election
     interval: 30s
     input_series:
@@ -407,6 +442,7 @@ tests:
       - { series: 'konsul_problems{job="konsul",instance="a",kind="server_gone",level="critical",server="b"}', values: "_x15 1x4 stale" }
       - { series: 'konsul_raft_state{job="konsul",instance="a"}', values: "1x30" }
       - { series: 'konsul_problems{job="konsul",instance="c",kind="server_gone",level="critical",server="a"}', values: "1x30" }
+      - { series: 'konsul_problems{job="konsul",instance="c",kind="server_distrusted",level="critical",server="b"}', values: "1x30" }
       - { series: 'konsul_raft_state{job="konsul",instance="c"}', values: "2x30" }
     alert_rule_test:
       - alertname: KonsulProblem

@@ -16,12 +16,12 @@ groups:
   - name: konsul
     rules:
       # The problems of the status, whose thresholds the servers apply. A client agent's own are left to KonsulMachineProblems.
-      # Only the leader's word counts for an unreachable server, as one that is cut off misses all the others.
+      # Only the leader's word counts for an unreachable or distrusted server, as one that is cut off misses all the others.
       - record: job:konsul_problems:reported
         expr: >-
           max by (job, kind, server, level) (konsul_problems
           unless (konsul_problems{server=""} and on (job, instance) konsul_raft_quorum_size == 0)
-          unless (konsul_problems{kind="server_gone"} unless on (job, instance) konsul_raft_state == 1))
+          unless (konsul_problems{kind=~"server_gone|server_distrusted"} unless on (job, instance) konsul_raft_state == 1))
       # One series for each problem, at its highest level. The ranges in the rules that read it bridge an election.
       - record: job:konsul_problems:max
         expr: job:konsul_problems:reported{level="critical"} or on (job, kind, server) job:konsul_problems:reported
@@ -149,9 +149,10 @@ groups:
           summary: "A long-lived ACL token, or the Kubernetes token of an auth method, expires soon"
           action: "konsul cluster status names it to a management token. Give the application a new token and delete the old one, or write the auth method with a new token"
       - alert: KonsulLoginsFail
+        # The ranges are equal, so that a failure does not outlast the success that followed it.
         expr: >-
-          sum by (job, method) (increase(konsul_acl_logins_total{result=~"provider_unavailable|error",method!=""}[15m]))
-          > (sum by (job, method) (increase(konsul_acl_logins_total{result="success"}[5m]))
+          sum by (job, method) (increase(konsul_acl_logins_total{result=~"provider_unavailable|error",method!=""}[10m]))
+          > (sum by (job, method) (increase(konsul_acl_logins_total{result="success"}[10m]))
           or 0 * sum by (job, method) (konsul_acl_logins_total))
         for: 2m
         labels: { severity: warning }
@@ -160,8 +161,11 @@ groups:
           action: "Find the cause in the log line A login was refused. Check the identity provider, and the secret or token of the auth method"
       - alert: KonsulProblem
         # Each kind that is left out has an alert of its own. The delay outlasts the restart of a server.
+        # A lost voter pages here only if no other alert does.
         expr: >-
-          max_over_time(job:konsul_problems:max{kind!~"certificate_ends|data_differs|disk_full|disk_space|disk_stalled|quorum_lost|server_behind|server_distrusted|server_stalled|state_full|token_expiring"}[1m])
+          max_over_time(job:konsul_problems:max{kind!~"certificate_ends|data_differs|disk_full|disk_space|disk_stalled|quorum_lost|server_behind|server_stalled|state_full|token_expiring"}[1m])
+          unless (max_over_time(job:konsul_problems:max{kind=~"server_gone|server_distrusted"}[1m])
+          and on (job) ALERTS{alertname=~"KonsulQuorumAtRisk|KonsulStorageUntrusted", alertstate="firing"})
         for: 5m
         labels: { severity: "{{ $labels.level }}" }
         annotations:
