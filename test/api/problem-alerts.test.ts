@@ -103,6 +103,8 @@ test.if(requires("promtool")).each(ANNOUNCED)("a follower's $kind", async (entry
   );
   const [item] = await until("the status has it", async () => itemsOf(kind), { is: (items) => items.length > 0 });
   expect(item).toMatchObject({ level, subject: { server: self.split("~")[0] } });
+  // The CLI prints no subject.
+  expect(item.title).toContain(item.subject.server);
   const all = [cluster.leader, follower, other];
   // The leader's own series must suffice.
   await scrapeWith([cluster.leader], [kind]);
@@ -140,8 +142,6 @@ test.if(requires("promtool"))(
     /** These kinds are left to an alert that reads another metric. */
     const withEffect = {
       quorum_lost: (one) => (one.series.startsWith("konsul_raft_has_leader") ? { ...one, values: "0x20" } : one),
-      server_distrusted: (one) =>
-        /^konsul_storage_untrusted.*agent-1/.test(one.series) ? { ...one, values: "1x20" } : one,
     };
     const cases = PROBLEMS.filter(({ concerns, kind }) => concerns !== "self" || kind === UNANNOUNCED).map(
       ({ kind, concerns }) => {

@@ -148,7 +148,7 @@ describe("each way out works or says what to do", () => {
     const [url] = urls;
     const status = async () => konsul(["cluster", "status"], { url });
     await until("the status names the expired certificate", async () =>
-      (await status()).out.includes("The certificate CN=the-authority of the peer port expired"),
+      (await status()).out.includes(", the certificate CN=the-authority of the peer port expired"),
     );
     await untilLogged(again[0], "the certificate of its authority CN=the-authority");
     await certify(10);

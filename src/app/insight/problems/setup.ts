@@ -131,10 +131,11 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
     *find({ unrunChecks }, status) {
       const { count, reason } = unrunChecks();
       if (count === 0) return;
+      const { server, label } = memberNames(status);
       yield {
         level: "warning",
-        server: memberNames(status).server,
-        title: count === 1 ? "1 check is not being run" : `${count} checks are not being run`,
+        server,
+        title: `On server ${label}, ${count === 1 ? "1 check is" : `${count} checks are`} not being run`,
         text: reason,
         health: ["service_checks", "warn"],
       };
