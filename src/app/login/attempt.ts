@@ -23,6 +23,8 @@ const RESULTS: Partial<Record<ErrorCode, string>> = {
   rate_limited: "rate_limited",
   not_found: "unknown_method",
 };
+/** The reasons of conflicts that the caller causes. The others need an administrator. */
+const CALLERS_CONFLICTS: ReadonlySet<unknown> = new Set(["used", "device-flow-disabled"]);
 
 /** Of one method. The runtime runs 256 requests at once, for the whole process, so a provider that hangs must hold few. */
 const PROVIDER_QUEUE = { runningMax: 16, waitingMax: 1000, waitMsMax: 10_000 };
@@ -71,7 +73,7 @@ export async function attemptLogin<T>(
       return step(method);
     });
   } catch (cause) {
-    const result = (cause instanceof ApiError ? RESULTS[cause.code] : undefined) ?? "error";
+    const result = resultOf(cause);
     // Empty for an unknown method: callers must not choose the labels of a metric.
     const method = known?.name ?? "";
     context.metrics.increase("konsul_acl_logins_total", { method, result });
@@ -79,6 +81,11 @@ export async function attemptLogin<T>(
     if (cause instanceof ApiError) logRefusal(context, cause, known, { method, client, request_id: call.requestId });
     throw cause;
   }
+}
+
+function resultOf(cause: unknown): string {
+  if (!(cause instanceof ApiError)) return "error";
+  return CALLERS_CONFLICTS.has(cause.fields["reason"]) ? "invalid_token" : (RESULTS[cause.code] ?? "error");
 }
 
 /** Counts a token that is about to be created. @throws ApiError */

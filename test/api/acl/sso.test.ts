@@ -149,6 +149,20 @@ describe("the code flow", () => {
     expectRefused(await finishLogin(agent, method, callback), 401, "rejected the code");
   });
 
+  test("a rejected client secret counts as an error, which raises an alert, and no mistake of a caller does", async () => {
+    const { provider, method } = await setUp({}, { OIDCDisableDeviceFlow: true });
+    const callback = await provider.signIn(await authUrl(agent, method), "operator");
+    await finishLogin(agent, method, callback);
+    await finishLogin(agent, method, callback);
+    await startLogin(agent, method, { redirect_uri: "https://other.example.com/" });
+    await agent.call("POST /acl/oidc/device", { auth_method: method });
+    const wrong = await setUp({}, { OIDCClientSecret: "wrong" });
+    await wrong.logIn();
+    const { text } = await agent.call("GET /metrics", undefined, { "x-konsul-token": admin.token });
+    expect(text).toContain(`konsul_acl_logins_total{method="${method}",result="invalid_token"} 3`);
+    expect(text).toContain(`konsul_acl_logins_total{method="${wrong.method}",result="error"} 1`);
+  });
+
   test("ends when its auth method changes", async () => {
     const { provider, method } = await setUp();
     const callback = await provider.signIn(await authUrl(agent, method), "operator");
