@@ -90,6 +90,34 @@ test.each([
   expect(watching.log()).not.toContain("Cannot report");
 });
 
+test.each([
+  ["before", {}],
+  ["after", {}],
+  ["after", { Check: { TTL: "1h" } }],
+])(
+  "an application that registers %s a report with the host's name as its ID keeps its own health: %j",
+  async (order, more) => {
+    const agent = await startMachine(peers);
+    const name = crypto.randomUUID();
+    const token = { "x-consul-token": (await newToken(["service:prefix:app-:read,register,deregister"])).secret };
+    const register = async (fields) =>
+      agent.call("PUT /v1/agent/service/register", { ID: HOST, Port: 80, ...fields }, token);
+    const registerOwn = async () => expect((await register({ Name: `app-${name}`, ...more })).text).toBe("");
+    if (order === "before") await registerOwn();
+    using _ = watch(name, { url: agent.url });
+    await untilReport(name, "passing");
+    // A denied registration displaces no report.
+    for (const fields of [{ Name: name }, { Name: "other" }]) expect((await register(fields)).status).toBe(403);
+    expect(await reportOf(name)).toBe(`${HOST} passing`);
+    await registerOwn();
+    await untilReport(name, "passing");
+    const [{ Service, Checks }] = (await admin(`GET /v1/health/service/app-${name}?consistent`)).body;
+    const states = Checks.filter(({ ServiceID }) => ServiceID !== "").map(({ Status }) => Status);
+    expect([Service.ID, states]).toEqual([HOST, "Check" in more ? ["critical"] : []]);
+    await agent.stop();
+  },
+);
+
 test("a watch of a key reports a missing key and a failed command", async () => {
   using _ = watch("of-key", { source: ["--key", "of-key", "--", "grep", "good"] });
   await untilCritical("of-key", "the key is missing");

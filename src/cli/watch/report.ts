@@ -2,7 +2,7 @@
 // The loop only looks at the watch, so a request that fails or hangs holds up no file and no command.
 // An instance that gets no report expires. A start alone never renews it, so a watch that keeps exiting expires too.
 import { hostname } from "node:os";
-import { messageOf, printable } from "../../base/index.ts";
+import { messageOf, printable, WATCH_REPORT_TAG } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { Denied, UsageError } from "../errors.ts";
 import { OwnInstance, type Report } from "../own-instance.ts";
@@ -34,7 +34,7 @@ export async function keepReported(
   look: () => Health,
 ): Promise<void> {
   const host = hostname();
-  const options = { flag: "--report-as", name, tags: ["konsul-watch"], registersAtStart: true };
+  const options = { flag: "--report-as", name, tags: [WATCH_REPORT_TAG], registersAtStart: true };
   const instance = new OwnInstance(client, { ...options, ids: [host] });
   const log = new WaitLog();
   let status: string | undefined;

@@ -9,6 +9,7 @@ import {
   undrainCommands,
   unexpectedResult,
 } from "../../../app/index.ts";
+import { WATCH_REPORT_TAG } from "../../../base/index.ts";
 import {
   checkInput,
   NODE_MAINTENANCE,
@@ -16,6 +17,7 @@ import {
   registration,
   registryScope,
   type InstanceInput,
+  type InstanceRow,
   type PlacedInstance,
   type RegistryRegister,
 } from "../../../fsm/index.ts";
@@ -112,8 +114,11 @@ async function register(call: Call): Promise<Reply> {
   const flag = query.has("replace-existing-checks") ? (query.text("replace-existing-checks") ?? "true") : "false";
   const commands = read.map((one, at) => commandFor(call, { ...one, replaceChecks: at === 0 && flag === "true" }));
   // All permissions are checked before the first write, including those for services whose IDs would be taken over.
-  for (const command of commands)
-    for (const permission of permissionsForRows(context.replica.fsm.registry, command)) access.authorize(permission);
+  for (const command of commands) {
+    const report = displacedReport(call, command);
+    for (const permission of permissionsForRows(context.replica.fsm.registry, command))
+      if (permission.isImplied !== true || permission.name !== report?.service) access.authorize(permission);
+  }
   for (const { node, service } of commands)
     rejectOfClientAgent(call, { node: node.name, serviceId: service?.id ?? "" }, 409);
   rejectUnrunnableChecks(
@@ -121,10 +126,22 @@ async function register(call: Call): Promise<Reply> {
     read.flatMap(({ checks }) => checks),
   );
   for (const [at, command] of commands.entries()) {
+    const report = displacedReport(call, command);
+    if (report !== undefined)
+      await write(call, { kind: "registry-deregister", node: report.node, serviceId: report.id });
     const result = await write(at === 0 ? call : uncancellable(call), command);
     if (result.kind !== "registry-registered") throw unexpectedResult(result);
   }
   return EMPTY;
+}
+
+/**
+ * Applications often use their host's name as their ID, as a watch's report does. The report then gives way, with its TTL
+ * check and without a permission. Its watch registers it again, and it gets the ID `HOST@NAME`.
+ */
+function displacedReport({ context }: Call, { node, service }: RegistryRegister): InstanceRow | undefined {
+  const holder = service && context.replica.fsm.registry.instanceOn(node.name, service.id)?.instance;
+  return holder?.tags.includes(WATCH_REPORT_TAG) === true && holder.service !== service?.service ? holder : undefined;
 }
 
 interface Registered extends ReadService {
