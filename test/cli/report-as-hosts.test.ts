@@ -88,7 +88,9 @@ test.if(requires("permission to mount", "unshare", "hostname", "nginx", "jq"))(
       everyMs: 1000,
     });
     const status = await until("the status has the failure", async () => (await shell("konsul cluster status")).out, {
-      is: (text) => /shop-prod.* down/.test(text) && text.includes("shop/prod/shop-web-1/workers"),
+      is: (text) =>
+        /shop-prod.* down.*hosts: shop-web-1, shop-web-2, shop-web-3\./.test(text) &&
+        text.includes("shop/prod/shop-web-1/workers"),
     });
     expect(out + status).not.toContain("applied/");
     const metrics = await server.call("GET /metrics", undefined, { "x-konsul-token": root });
@@ -98,7 +100,7 @@ test.if(requires("permission to mount", "unshare", "hostname", "nginx", "jq"))(
     await run(/Undo: (konsul kv revert shop\/prod\/shop-web-1.*)/.exec(out)[1]);
     await run("konsul cluster wait --service shop-prod --id shop-web-1");
     await until("the status names the next host", async () => (await shell("konsul cluster status")).out, {
-      is: (text) => /shop-prod is degraded.*shop-web-2/.test(text),
+      is: (text) => /shop-prod is degraded.*hosts: shop-web-2, shop-web-3\./.test(text),
     });
     expect(await waitFor(2, 2)).toEqual({ code: 1, out: "Not at version 2: shop-web-2 shop-web-3" });
 
@@ -106,7 +108,7 @@ test.if(requires("permission to mount", "unshare", "hostname", "nginx", "jq"))(
     // A change ends the pause before the next retry.
     await run("konsul kv put shop/prod/connections 200");
     await until("the status has only the dead watch", async () => (await shell("konsul cluster status")).out, {
-      is: (text) => /shop-prod is degraded: 1 of 3.*no heartbeat/.test(text),
+      is: (text) => /shop-prod is degraded: 1 of 3.*no heartbeat.*hosts: shop-web-3\./.test(text),
     });
     const third = running.use(startHost(names[2], server.url, token));
     expect(await waitFor(2, 120)).toEqual({ code: 0, out: "" });

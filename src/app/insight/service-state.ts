@@ -1,3 +1,4 @@
+import { WATCH_REPORT_TAG } from "../../base/index.ts";
 import { SERVERS, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
 import type { Failure } from "./common-cause.ts";
 import { conditionOf, lostNodeCheck, oldestCheckFirst, type Condition } from "./condition.ts";
@@ -17,6 +18,8 @@ export interface CurrentFailure extends Failure {
   readonly nodeLostAt: number | undefined;
   /** Its maintenance has ended, and the check still has time to pass. That counts as maintenance. */
   readonly isReturning: boolean;
+  /** Whether the instance is a watch's report on its host. */
+  readonly isReport: boolean;
 }
 
 /** A service of which at least one instance does not pass. */
@@ -82,6 +85,7 @@ function failureOf(placed: PlacedInstance, endedAt: number, isReturning: boolean
       nodeLostAt: lostNodeCheck({ checks })?.statusAt,
       output: condition === "maintenance" ? notes : output,
       isReturning,
+      isReport: instance.tags.includes(WATCH_REPORT_TAG),
       from: Math.max(statusAt, endedAt),
       to: Infinity,
     }));

@@ -35,7 +35,7 @@ export function serviceItems(dates: ClusterDates, { states, incidents }: HealthR
       const { name, level, failures } = state;
       const lostAt = first?.check === SERF_HEALTH ? undefined : first?.nodeLostAt;
       const isMixed = own.length > 0 && own.length < failures.length;
-      const reason = first === undefined ? "" : reasonText(first);
+      const reason = first === undefined ? "" : reasonText(first) + hostsText(failures);
       return {
         kind: "service",
         level: level === "warning" ? "warning" : "critical",
@@ -91,6 +91,12 @@ function reasonText({ check, checkName: name, node, output }: CurrentFailure): s
   const line = firstLine(output).replace(/[.:]\s*$/, "");
   if (line === "") return `${UNNAMED.has(name) ? "The check" : name} has no output.`;
   return UNNAMED.has(name) ? `${line}.` : `${name}: ${line}.`;
+}
+
+/** The reason is that of one instance, and the output of a dead watch's report does not name its host. */
+function hostsText(failures: readonly CurrentFailure[]): string {
+  const hosts = failures.filter(({ isReport }) => isReport).map(({ instance }) => instance.replace(/@.*/, ""));
+  return hosts.length === 0 ? "" : ` Affected hosts: ${nameList(hosts.toSorted())}.`;
 }
 
 /** Services that have no usable instance because of a maintenance: by node, or else one by one. */
