@@ -6,6 +6,7 @@ import { asAdmin, link, startDatacenter, startLinked } from "../api/linked.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until, untilLogged } from "../until.ts";
 import { konsul } from "./command.ts";
+import { proxyOf as failingProxy } from "./failing-proxy.ts";
 import { killMirrors, startMirror, tokenFiles, untilValues, valuesAt, write } from "./mirror.ts";
 
 const peer = `127.0.0.1:${freePorts(1)[0]}`;
@@ -402,6 +403,39 @@ describe.concurrent("a running mirror", () => {
     await write(east, { "both/a": null });
     await until("all are critical", statuses, { equals: ["critical", "critical", "critical"] });
     expect([first, ...rest].map(({ log }) => log()).join()).not.toContain("Cannot update");
+  });
+
+  test("is silent during an election, and says once that there is no leader", async () => {
+    await write(east, { "elect/a": "1" });
+    let [failuresLeft, failedReads] = [0, 0];
+    const proxy = failingProxy(west.url, ({ url }) => {
+      if (failuresLeft === 0) return undefined;
+      failuresLeft -= 1;
+      if (!url.includes("wait=")) failedReads += 1;
+      return Response.json({ error: "no_leader", message: "No cluster leader" }, { status: 503 });
+    });
+    const mirror = startMirror("elect --timeout 3s", proxy.url.origin);
+    await untilLogged(mirror, "Following");
+    const retries = () => Array.from(mirror.log().matchAll(/Retrying.*leader.*/g), ([line]) => line);
+    failuresLeft = 1;
+    await write(east, { "elect/a": "2" });
+    await untilLogged(mirror, "1 changed");
+    expect([failuresLeft, retries()]).toEqual([0, []]);
+    failuresLeft = Infinity;
+    await untilLogged(mirror, "Retrying");
+    // That takes more than one pass.
+    const enough = failedReads + 12;
+    await until("more reads have failed", () => failedReads > enough);
+    failuresLeft = 0;
+    await until("it follows again", () => mirror.log().match(/Following/g).length, { equals: 2 });
+    // The source and the copy each get their line.
+    const lines = [
+      "Retrying: Cannot read east: No cluster leader (no_leader)",
+      "Retrying: No cluster leader (no_leader)",
+    ];
+    expect(retries().toSorted()).toEqual(lines.filter((line) => retries().includes(line)));
+    await mirror.kill();
+    void proxy.stop(true);
   });
 
   test("takes a partial permission for a denial, and reads a replaced token", async () => {

@@ -55,6 +55,8 @@ interface LoginInUse {
 export class Client {
   /** For watches, lists and locks. Its errors go through `toCommandError`. */
   readonly transport: Transport;
+  /** A command that runs until it is stopped sets it, and then logs the retries of all requests itself. */
+  onRetry: ((failure: CommandFailed) => void) | undefined;
   readonly #connection: Connection;
   readonly #logins: LoginSender | undefined;
 
@@ -179,7 +181,8 @@ export class Client {
     return (error) => {
       if (isOfOneAgent(error)) return this.#connection.addresses.length > 1;
       if (!RETRIED.has(error.code) && !(hasKey && error.status === 504)) return false;
-      if (performance.now() >= explainAt) {
+      if (this.onRetry !== undefined) this.onRetry(toCommandError(error));
+      else if (performance.now() >= explainAt) {
         explainAt = Infinity;
         say.info(`Retrying: ${error.message}`);
       }

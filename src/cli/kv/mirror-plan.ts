@@ -140,8 +140,12 @@ function keyOf({ entry }: Stored): string {
 export async function atSource<Result>(name: string, request: Promise<Result>): Promise<Result> {
   return request.catch((cause: unknown) => {
     if (!(cause instanceof CommandFailed)) throw cause;
-    throw new CommandFailed(`Cannot read ${name}: ${cause.message.replace(/--token or [^.]*/, "--from-token-file")}`);
+    throw sourceFailure(name, cause);
   });
+}
+
+export function sourceFailure(name: string, { message }: CommandFailed): CommandFailed {
+  return new CommandFailed(`Cannot read ${name}: ${message.replace(/--token or [^.]*/, "--from-token-file")}`);
 }
 
 function doubtOf(

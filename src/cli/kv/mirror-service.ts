@@ -1,12 +1,9 @@
 import { hostname } from "node:os";
 import { messageOf } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
-import { OwnInstance } from "../own-instance.ts";
+import { OwnInstance, type Report } from "../own-instance.ts";
 import { say } from "../terminal/messages.ts";
 import { WaitLog } from "../terminal/wait-log.ts";
-
-/** `retrying` renews nothing: the TTL says when a delay is too long, and another mirror may be renewing it. */
-type State = "passing" | "critical" | "retrying";
 
 /** Tells the state of a running mirror to its log, and to the service of `--service`. */
 export class MirrorService {
@@ -14,6 +11,7 @@ export class MirrorService {
   /** Undefined until its name has been checked. */
   #instance: OwnInstance | undefined;
   readonly #failures = new WaitLog();
+  readonly #retries = new WaitLog((line) => this.#say(line, say.warn));
   /** Whether the service has yet to be registered. */
   #isMissing = false;
   #said = "";
@@ -31,13 +29,33 @@ export class MirrorService {
     this.#instance = instance;
   }
 
-  async tell(state: State, output: string): Promise<void> {
-    if (output !== this.#said) (state === "passing" ? say.info : say.warn)(output);
-    this.#said = output;
-    // A mirror that fails from its start must be seen too.
-    if (this.#instance === undefined || (state === "retrying" && !this.#isMissing)) return;
+  /** A pass has ended. */
+  async tell(status: Report["status"], output: string): Promise<void> {
+    this.#retries.reset();
+    this.#say(output, status === "passing" ? say.info : say.warn);
+    await this.#report({ status, output });
+  }
+
+  /** A pass has failed. That renews nothing: the TTL says when a delay is too long, and another mirror may be renewing it. */
+  async retry(cause: string): Promise<void> {
+    // A mirror that fails from its start must be seen at once, in its log and as a service.
+    this.logRetry(cause, this.#said === "");
+    if (this.#isMissing) await this.#report({ status: "critical", output: `Retrying: ${cause}` });
+  }
+
+  logRetry(cause: string, isLasting = false): void {
+    this.#retries.add(`Retrying: ${cause}`, { isLasting });
+  }
+
+  #say(line: string, write: (line: string) => void): void {
+    if (line !== this.#said) write(line);
+    this.#said = line;
+  }
+
+  async #report(report: Report): Promise<void> {
+    if (this.#instance === undefined) return;
     try {
-      await this.#instance.report({ status: state === "passing" ? state : "critical", output });
+      await this.#instance.report(report);
       this.#isMissing = false;
       this.#failures.reset();
     } catch (cause) {

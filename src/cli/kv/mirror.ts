@@ -1,4 +1,4 @@
-import { messageOf, plural, printable } from "../../base/index.ts";
+import { plural, printable } from "../../base/index.ts";
 import { BulkError, Run } from "../../bulk/index.ts";
 import { withQuery } from "../../client/index.ts";
 import { Client, failure, toCommandError } from "../agent-api/client.ts";
@@ -10,7 +10,7 @@ import { say } from "../terminal/messages.ts";
 import { BulkChange, effectsText, keysText, skippedText } from "./bulk-change.ts";
 import { directoryPrefix, exclusionOf } from "./file-keys.ts";
 import { LeftOutLog } from "./mirror-log.ts";
-import { atSource, planPass, RECORDS, type Mirror, type Plan, type Side } from "./mirror-plan.ts";
+import { atSource, planPass, RECORDS, sourceFailure, type Mirror, type Plan, type Side } from "./mirror-plan.ts";
 import { MirrorService } from "./mirror-service.ts";
 import { recordSetback, writePass } from "./mirror-write.ts";
 import { senderOf } from "./sender.ts";
@@ -83,13 +83,15 @@ async function follow(args: ParsedArgs, sides: Mirror): Promise<never> {
   const service = new MirrorService(args.one("service"));
   const leftOut = new LeftOutLog();
   for (const { client } of [sides.source, sides.copy]) client.replaceTokenWhenDenied();
+  sides.copy.client.onRetry = ({ message }) => service.logRetry(message);
+  sides.source.client.onRetry = (cause) => service.logRetry(sourceFailure(sides.name, cause).message);
   for (;;) {
     try {
       await service.check(sides.copy.client);
       await passAndWait(sides, service, leftOut);
     } catch (cause) {
       if (cause instanceof UsageError || !(cause instanceof CommandFailed || cause instanceof BulkError)) throw cause;
-      await service.tell("retrying", `Retrying: ${messageOf(cause)}`);
+      await service.retry(cause.message);
       await Bun.sleep(RETRY_MS);
     }
   }

@@ -29,7 +29,7 @@ export function senderOf(client: Client, { waitsForAgent = false, isStopping }: 
 
 /** The transport has idempotency keys of its own, which cover its retries. A command repeats no write after those. */
 async function sendPatiently(
-  { transport }: Client,
+  { transport, onRetry }: Client,
   request: SenderRequest,
   isStopping: Patience["isStopping"],
 ): Promise<ApiResponse> {
@@ -37,7 +37,8 @@ async function sendPatiently(
   let isFirst = true;
   const shouldRetry = (error: KonsulError): boolean => {
     if (isStopping?.() === true) return false;
-    if (isFirst) say.warn(`Retrying for up to ${RETRY_TIMEOUT_MS / 1000} s: ${toCommandError(error).message}`);
+    if (onRetry !== undefined) onRetry(toCommandError(error));
+    else if (isFirst) say.warn(`Retrying for up to ${RETRY_TIMEOUT_MS / 1000} s: ${toCommandError(error).message}`);
     isFirst = false;
     onRepeat?.(error.details, mayBeApplied(error));
     return true;
