@@ -85,7 +85,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
   }),
   agentCommand(
     "cluster health",
-    "List servers that are unreachable or out of disk space; exit with 1 without a leader, or if a voter is unhealthy, the servers' data differs, or a degraded cluster has a server down",
+    "List servers that are unreachable or full; exit with 1 without a leader, at an unhealthy voter or different data, or if a degraded cluster has a server down",
     {
       load: async () => (await import("../cluster/cluster.ts")).clusterHealth,
     },
