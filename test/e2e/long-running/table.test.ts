@@ -60,6 +60,9 @@ test(NO_LEADER.name, async () => {
   });
   await NO_LEADER.end(site);
   await deliver(cells);
+  // The planned outage must not excuse a lock that the next event ends, so every lock is seen held after it.
+  await untilWitnessesServed();
+  await deliver(cells);
   expectExits(NO_LEADER);
 });
 
@@ -106,8 +109,16 @@ async function begin(event: Event) {
   expect(
     cells.filter((cell) => hasExited(cell) && !isStarved(cell)).map(({ name, running }) => [name, running.exit()]),
   ).toEqual([]);
+  await untilWitnessesServed();
   for (const cell of cells) cell.logStart = cell.running.log().length;
   await event.begin(site);
+}
+
+/** A witness that is never served would excuse every lost lock. */
+async function untilWitnessesServed() {
+  await until("no witness sees an outage", () =>
+    witnesses.values().every((one) => !one.hasSeenFatalOutageSince(Infinity)),
+  );
 }
 
 /** Writes one change. While an event is `lasting`, a row may log its cause instead of delivering the change. */
