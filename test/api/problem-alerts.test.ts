@@ -116,6 +116,17 @@ test.if(requires("promtool")).each(ANNOUNCED)("a follower's $kind", async (entry
   ]);
 });
 
+test("a full disk is one item, while its server still announces that space is low", async () => {
+  const { self } = cluster.followers[0].replica().status();
+  const entryOf = (kind: string) => PROBLEMS.find((entry) => entry.kind === kind);
+  const finding = { level: "warning", server: self.split("~")[0], title: "The disk", text: "Free space" };
+  using low = spyOn(entryOf("disk_space"), "find");
+  low.mockImplementation((context, status) => (status.self === self ? [finding] : []));
+  await until("the space is low", async () => (await itemsOf("disk_space")).length, { equals: 1 });
+  using _ = spyOn(entryOf("disk_full"), "find").mockReturnValue([finding]);
+  expect([await itemsOf("disk_space"), (await itemsOf("disk_full")).length]).toEqual([[], 1]);
+});
+
 test.if(requires("promtool")).each([...MACHINE_PROBLEMS])("%s of two client agents", async (kind) => {
   const set = Reflect.get(OwnProblems.prototype, "set");
   const seen = new Set<OwnProblems>();

@@ -12,9 +12,12 @@ export function clusterItems(context: ServerContext, reader?: Reader): readonly 
     all
       .slice(0, at)
       .some((one) => one.server === server && (one.type.costsVoter === true || one.type.kind === "server_behind"));
+  // An announcement of low space outlasts its end by some seconds.
+  const full = new Set(all.filter(({ type }) => type.kind === "disk_full").map(({ server }) => server));
   return all
     .map((problem) => Object.assign({}, problem, { text: textFor(problem, reader) }))
     .filter(({ type, server }, at) => type.kind !== "server_behind" || !isExplained(server, at))
+    .filter(({ type, server }) => type.kind !== "disk_space" || !full.has(server))
     .map(({ type: { kind }, level, server, since, title, text, command }) => ({
       kind,
       level,
