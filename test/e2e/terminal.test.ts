@@ -152,6 +152,7 @@ const BATCH = 8;
 
 /** Values for positionals, so that the command gets as far as its first request. */
 const GIVEN: Readonly<Record<string, readonly string[]>> = {
+  DIR: [`${import.meta.dir}/long-running`],
   "NAME=VALUE": ["min_quorum=3"],
   "-- COMMAND": ["--", "true"],
 };
