@@ -84,7 +84,7 @@ const rule = async () => {
   const selector = 'serviceaccount.namespace == "shop"';
   return ["binding-rules", (await send("POST /acl/binding-rules", { auth_method: "base", selector, ...bound })).id];
 };
-const NEW_CONFIG = `echo '{"host": "https://127.0.0.1:2"}' |`;
+const NEW_CONFIG = `echo '{"host": "https://127.0.0.1:1"}' |`;
 
 /** The object, a command that changes it, and something that this removes. */
 const CASES = [
@@ -133,6 +133,16 @@ test.each(CASES.map(([create, line, removed], at) => [line, create, removed, at]
     expect(await read()).toEqual(before);
   },
 );
+
+test("the command that restores a method's former host needs that host's secret, and says so", async () => {
+  await send("PUT /acl/auth-methods/moved", METHOD);
+  const config = JSON.stringify({ host: "https://127.0.0.1:2", service_account_jwt: REVIEWER });
+  const { problems } = await shell(
+    `echo '${config}' | konsul acl auth-method set moved --type kubernetes --config - --http-addr ${agent.url}`,
+  );
+  expect(problems).toContain("If the provider has changed, add the former one's");
+  expect((await shell(restoreIn(problems))).problems).toContain("is stored for another provider");
+});
 
 test("a new object, and a change that only adds, remove nothing", async () => {
   for (const capabilities of ["read", "read,list"]) {

@@ -75,7 +75,7 @@ export function connectionSettings(
   });
 }
 
-/** An auth method's configuration without its secrets, which a write without them keeps. */
+/** An auth method's configuration without its secrets, which a write for the same provider keeps. */
 export async function withoutSecrets(config: unknown): Promise<{ readonly config: Fields; readonly caveat?: string }> {
   const { CONFIG_FIELDS } = await import("../../app/index.ts");
   const secrets = new Set(CONFIG_FIELDS.filter(({ isSecret }) => isSecret).map(({ name }) => foldName(name)));
@@ -83,10 +83,8 @@ export async function withoutSecrets(config: unknown): Promise<{ readonly config
   const hidden = entries.filter(([name, value]) => secrets.has(foldName(name)) && value !== "" && value !== null);
   const visible = Object.fromEntries(entries.filter((entry) => !hidden.includes(entry)));
   const names = hidden.map(([name]) => name).join(", ");
-  return {
-    config: visible,
-    ...(names === "" ? {} : { caveat: `That command keeps the present ${names}, since secrets are not printed` }),
-  };
+  const caveat = `That command keeps the present ${names}, since secrets are not printed. If the provider has changed, add the former one's to its configuration`;
+  return { config: visible, ...(names === "" ? {} : { caveat }) };
 }
 
 function settingText([name, value]: Setting): string {
